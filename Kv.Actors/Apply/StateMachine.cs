@@ -98,8 +98,8 @@ internal sealed partial class StateMachine
     }
 
     /// <summary>
-    /// Applies one request. The changes and the error are the same on every member, except for two errors of writes that were applied:
-    /// <see cref="KvError.NoSpace"/>, from a member that is over its own quota, and <see cref="KvError.AnswerTooLarge"/>.
+    /// Applies one request. The changes and the error are the same on every member, except for three errors of writes that were applied:
+    /// <see cref="KvError.NoSpace"/>, from a member that is over its own quota, <see cref="KvError.AnswerTooLarge"/> and <see cref="KvError.ValueLost"/>.
     /// </summary>
     /// <param name="index">Index of its log entry, which tokens are derived from.</param>
     /// <param name="isAwaited">Whether a caller on this member waits for the response. If not, the response's values are not read.</param>

@@ -28,14 +28,15 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     private Func<MvccStore.WriteTxn, DeleteRangeRequest, RangeResult>? _delete;
     private ByteString? _deletedFrom;
     private KvError _rangeError;
+    private bool _lacksValue;
 
     /// <summary>Runs <paramref name="request"/>.</summary>
     /// <param name="request">The transaction.</param>
     /// <param name="put">Puts a key and returns its previous version.</param>
     /// <param name="delete">Deletes a range and returns the versions that were in it.</param>
     /// <returns>
-    /// An error means that nothing was changed, except for <see cref="KvError.AnswerTooLarge"/>, which is detected while the response is built and only if a
-    /// caller waits for it.
+    /// An error means that nothing was changed, except for <see cref="KvError.AnswerTooLarge"/> and <see cref="KvError.ValueLost"/>, which are detected
+    /// while the response is built and only if a caller waits for it.
     /// </returns>
     internal Outcome<TxnResponse> Evaluate(
         TxnRequest request,
@@ -64,6 +65,11 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         _next = 0;
         var response = Execute(request);
         response.Header.Revision = state.CurrentRevision;
+        if (_lacksValue)
+        {
+            return KvError.ValueLost;
+        }
+
         return _answerBytes <= Limits.MaxTxnAnswerBytes ? response : KvError.AnswerTooLarge;
     }
 
@@ -210,9 +216,17 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
             return new RangeResponse();
         }
 
-        var found = state.Range(KvMapper.QueryOf(request)).Value
-            ?? throw new InvalidOperationException($"range at revision {request.Revision} failed after it was checked, at {state.CurrentRevision}");
-        return HasRoomFor(found.Kvs, request.KeysOnly) ? KvMapper.ToResponse(found, request.KeysOnly) : new RangeResponse();
+        try
+        {
+            var found = state.Range(KvMapper.QueryOf(request)).Value
+                ?? throw new InvalidOperationException($"range at revision {request.Revision} failed after it was checked, at {state.CurrentRevision}");
+            return HasRoomFor(found.Kvs, request.KeysOnly) ? KvMapper.ToResponse(found, request.KeysOnly) : new RangeResponse();
+        }
+        catch (LostValueException)
+        {
+            _lacksValue = true;                                // the writes must go on, because a replay of the log makes them
+            return new RangeResponse();
+        }
     }
 
     /// <summary>Adds up the response's size before its values are read, because they may not fit in memory. False if no caller gets the response.</summary>

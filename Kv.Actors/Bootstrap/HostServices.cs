@@ -48,7 +48,7 @@ public sealed record HostServices
     /// <summary>Whether the node only reads a copy of a stopped member's directory. It then accepts incomplete data and applies the whole log.</summary>
     internal bool IsCopy { get; init; }
 
-    /// <summary>Whether the damaged log of such a copy is truncated at the damage, instead of being ignored.</summary>
+    /// <summary>Whether the damaged log of such a copy is truncated at the damage, instead of being ignored, and damaged values are accepted.</summary>
     internal bool SalvagesLog { get; init; }
 
     /// <summary>Runs work outside actors: on threads, or on the single thread of a simulation.</summary>

@@ -127,7 +127,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
 
         try
         {
-            return StorageVerifier.Open(system, _settings, _directory, identity);
+            return StorageVerifier.Open(system, _settings, _directory, identity, isSalvage: host.SalvagesLog);
         }
         catch (StorageException lost) when (lost is LostStateException or MissingLogException or DamagedFileException)
         {

@@ -31,22 +31,25 @@ internal static class StorageVerifier
     /// <param name="settings">Say whether a new cluster is forced, for which missing data is accepted.</param>
     /// <param name="directory">The data directory, open.</param>
     /// <param name="identity">The content of the identity file; null without one.</param>
+    /// <param name="isSalvage">Whether the node only salvages a stopped member's data, for which damaged values are accepted.</param>
     /// <exception cref="StorageException">Something is missing or damaged; the message names it and the way out.</exception>
     /// <exception cref="InvalidDataException">Too much is missing even for a forced start.</exception>
-    public static DiskFacts.OpenedLog Open(ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity)
+    public static DiskFacts.OpenedLog Open(ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity, bool isSalvage = false)
     {
         var storage = StorageExtension.For(system);
         var checkpoints = ICheckpointStore.For(storage.Disk, directory.SnapPath, RaftActor.Id, settings.StoreFiles);
-        var log = OpenLog(system, settings, directory, identity, checkpoints);
-        VerifyCheckpoints(system, settings, identity, checkpoints, Math.Max(storage.Log!.DeletedTo(RaftActor.Id), log.After));
+        var tolerance = new DamageTolerance(identity?.Member, isSalvage);
+        var log = OpenLog(system, settings, directory, identity, checkpoints, tolerance);
+        VerifyCheckpoints(system, settings, identity, checkpoints, tolerance, Math.Max(storage.Log!.DeletedTo(RaftActor.Id), log.After));
         return log;
     }
 
-    private static void VerifyCheckpoints(ActorSystem system, KvSettings settings, MemberIdentity? identity, ICheckpointStore checkpoints, long leastSequenceNr)
+    private static void VerifyCheckpoints(
+        ActorSystem system, KvSettings settings, MemberIdentity? identity, ICheckpointStore checkpoints, DamageTolerance tolerance, long leastSequenceNr)
     {
         try
         {
-            foreach (var warning in checkpoints.SetDamagedAside(leastSequenceNr))
+            foreach (var warning in checkpoints.SetDamagedAside(leastSequenceNr, tolerance))
             {
                 Logging.GetLogger(system, nameof(StorageVerifier)).Warning("{0}", warning);
             }
@@ -65,7 +68,7 @@ internal static class StorageVerifier
     }
 
     private static DiskFacts.OpenedLog OpenLog(
-        ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity, ICheckpointStore checkpoints)
+        ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity, ICheckpointStore checkpoints, DamageTolerance tolerance)
     {
         var storage = StorageExtension.For(system);
         var config = system.Settings.Config.GetConfig("kv.persistence.journal");
@@ -103,7 +106,7 @@ internal static class StorageVerifier
                     + $"If that fails too, restore a backup: {RecoveryAdvice.Restore(directory.Root, directory.WalPath, settings.Backup.Directory)}");
             }
 
-            VerifyCheckpoints(system, settings, identity, checkpoints, long.MaxValue);    // before the log is given up for the newest one
+            VerifyCheckpoints(system, settings, identity, checkpoints, tolerance, long.MaxValue);    // before the log is given up for the newest one
             SetAsideData.SetLogAside(storage.Disk, directory);
             storage.Log = WalJournal.OpenLog(system, config, null);
             Warn(system, lost, $"this member continues from its newest checkpoint, of event {newest}, and later writes are lost");

@@ -42,6 +42,10 @@ internal sealed class BaseUploader(BackupSource source, Timeline timeline)
             await UploadAsync(uploaded.Name, manifest.Bytes.Length, buffer => manifest.Bytes.CopyTo(buffer.Payload), cancel).ConfigureAwait(false);
             return (uploaded, _bytes);
         }
+        catch (DamagedFileException damage) when (source.Member.Checkpoints.Segments.Lost?.Describe() is { } lost)
+        {
+            throw new IOException($"{lost}: {damage.Message}", damage);        // writing the segment again would not help
+        }
         catch (DamagedFileException damage)
         {
             source.Member.Checkpoints.Segments.ReportDamage(damage.Path);      // the checkpoint of the next attempt writes it again

@@ -107,6 +107,9 @@ public sealed class NodeMetrics
     /// <summary>Damaged segments that the scrub has found.</summary>
     internal Counter DamagedSegments { get; }
 
+    /// <summary>Damaged values of superseded revisions that are not compacted yet.</summary>
+    internal Gauge LostValues { get; }
+
     /// <summary><c>etcd_debugging_auth_revision</c>: The current revision of auth store.</summary>
     public Gauge AuthRevision { get; }
 
@@ -348,6 +351,7 @@ public sealed class NodeMetrics
         RewrittenBytes = registry.Counter("kvactors_segment_rewritten_bytes_total", "Bytes written to replace sparse, small or damaged segments.");
         ScrubbedBytes = registry.Counter("kvactors_segment_scrubbed_bytes_total", "Bytes of segments that the scrub has read.");
         DamagedSegments = registry.Counter("kvactors_segments_damaged_total", "Damaged segments that the scrub has found.");
+        LostValues = registry.Gauge("kvactors_values_lost", "Damaged values of superseded revisions that have no other copy and are not compacted yet.");
 
         EventBytes = registry.Gauge("kvactors_events_bytes", "Size of the events and snapshots of persistent actors, in bytes.");
         EventQuotaBytes = registry.Gauge("kvactors_events_quota_bytes", "Quota of the events and snapshots of persistent actors, in bytes.");

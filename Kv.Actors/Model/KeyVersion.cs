@@ -103,6 +103,9 @@ public sealed class KeyVersion
     /// <summary>The file that holds the value; null for one in memory.</summary>
     internal ValueFile? InFile => Place.Holder is ValueFile[] file ? file[0] : null;
 
+    /// <summary>Whether a read has shown that the value is lost: see <see cref="LostValueException"/>.</summary>
+    internal bool IsLost => InFile?.HasLost(this) == true;
+
     /// <summary>The CRC-32C of the value; known if the value is or was in a file.</summary>
     internal uint Checksum => _checksum;
 
@@ -118,7 +121,9 @@ public sealed class KeyVersion
     /// In a large store, values are read from the newest checkpoint or the log into a new array. A value in memory keeps its whole segment alive as long as it
     /// is referenced.
     /// </remarks>
-    /// <exception cref="IOException">The disk fails, or the file's content is corrupt; the node then stops.</exception>
+    /// <exception cref="IOException">
+    /// The disk fails, or the file's content is corrupt. The node then stops, unless the version is superseded and no other member has a copy.
+    /// </exception>
     public ReadOnlyMemory<byte> ReadValue()
     {
         var (holder, offset) = Place;
@@ -128,7 +133,7 @@ public sealed class KeyVersion
         }
 
         var value = GC.AllocateUninitializedArray<byte>(ValueLength);
-        Unsafe.As<ValueFile[]>(holder)[0].Read(value, offset, _checksum);
+        Unsafe.As<ValueFile[]>(holder)[0].ReadValueOf(this, value, offset);
         return value;
     }
 
@@ -144,7 +149,22 @@ public sealed class KeyVersion
             return;
         }
 
-        Unsafe.As<ValueFile[]>(holder)[0].Read(target[..ValueLength], offset, _checksum);
+        Unsafe.As<ValueFile[]>(holder)[0].ReadValueOf(this, target[..ValueLength], offset);
+    }
+
+    /// <summary>Like <see cref="ReadValue"/>, but returns false instead of throwing a <see cref="LostValueException"/>.</summary>
+    internal bool TryReadValue(out ReadOnlyMemory<byte> value)
+    {
+        try
+        {
+            value = ReadValue();
+            return true;
+        }
+        catch (LostValueException)
+        {
+            value = default;
+            return false;
+        }
     }
 
     /// <summary>Moves the value to another location that holds the same bytes. One thread at a time; readers are not affected.</summary>

@@ -245,4 +245,7 @@ public enum KvError
 
     /// <summary>A write to keys that only a module of the state machine may change.</summary>
     KeyReserved,
+
+    /// <summary>The request needs a superseded value that is damaged on the member's disk. What a txn wrote stays written.</summary>
+    ValueLost,
 }

@@ -44,6 +44,12 @@ internal abstract class ValueFile
     /// <exception cref="IOException">The disk fails, or the checksum does not match.</exception>
     internal abstract void Read(Span<byte> target, long offset, uint checksum);
 
+    /// <summary>Reads the value of a version, which fills <paramref name="target"/>. Errors are those of <see cref="Read"/>.</summary>
+    internal virtual void ReadValueOf(KeyVersion version, Span<byte> target, long offset) => Read(target, offset, version.Checksum);
+
+    /// <summary>Whether the value of a version in this file is known to be lost. It reads nothing.</summary>
+    internal virtual bool HasLost(KeyVersion version) => false;
+
     private ValueFile[] AddWindows(int last)
     {
         lock (_lock)

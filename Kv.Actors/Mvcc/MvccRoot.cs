@@ -84,6 +84,28 @@ public sealed class MvccRoot : IKvReader
         }
     }
 
+    /// <summary>Finds the revision of the write that replaced or deleted a version. A compaction to that revision removes the version.</summary>
+    /// <returns>Null for the key's newest version; the compact revision if the version is compacted already.</returns>
+    internal long? SupersededAt(KeyVersion version)
+    {
+        long? next = null;
+        foreach (var other in Versions(version.Key))
+        {
+            if (other.Revision <= version.Revision)
+            {
+                return next;
+            }
+
+            next = other.ModRevision;
+        }
+
+        return version.ModRevision <= CompactRevision ? CompactRevision : next;
+    }
+
+    /// <summary>Returns this state as it is right after a compaction is recorded, before any record is removed.</summary>
+    internal MvccRoot CompactedTo(long revision) =>
+        new(_tree, History, CurrentRevision, Math.Max(revision, CompactRevision), FinishedCompactRevision, Stats, Removals) { IsPartial = IsPartial };
+
     /// <summary>Finds the revision of the newest change of any key in a range; 0 if there is none. Deletions count until they are compacted. O(keys).</summary>
     public long NewestChange(KeyRange range)
     {

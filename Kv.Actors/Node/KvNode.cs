@@ -111,6 +111,9 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>The parameters of the node's parts.</summary>
     internal NodeSetup Setup => _setup;
 
+    /// <summary>Says how many superseded values are damaged and which compaction removes them; null if there are none.</summary>
+    internal string? LostValues => _setup.Member.Checkpoints.Segments.Lost?.Describe();
+
     /// <summary>The earlier states that the continuous backup holds; null without one.</summary>
     internal IPastStates? PastStates => ContinuousBackup.PastStates;
 

@@ -63,8 +63,13 @@ public sealed class MemberRecovery
 
     /// <summary>Starts a read-only node on a copy of a stopped member's directory. It applies every log entry, committed or not.</summary>
     /// <param name="hocon">Settings that name the copy and no peer URLs to listen on.</param>
-    /// <param name="salvagesLog">Whether a damaged log is read up to the damage. Otherwise only the newest checkpoint is used.</param>
-    /// <returns>The node, once its state is complete. It takes no writes.</returns>
+    /// <param name="salvagesLog">
+    /// Whether a damaged log is read up to the damage, and damaged values are accepted. Otherwise only the newest checkpoint is used if the log is damaged.
+    /// </param>
+    /// <returns>
+    /// The node, once its state is complete. It takes no writes. With <paramref name="salvagesLog"/>, it has ended if an entry needs a damaged value, and has
+    /// a state before that entry.
+    /// </returns>
     /// <exception cref="DirectoryNotFoundException">The member has no data.</exception>
     /// <exception cref="InvalidDataException">The data cannot be read; the message says why.</exception>
     public static async Task<KvNode> OpenCopyAsync(IReadOnlyList<string> hocon, bool salvagesLog)
@@ -74,7 +79,8 @@ public sealed class MemberRecovery
         var node = await KvNode.StartAsync(hocon, new NodeMetrics(new MetricsRegistry()), host).ConfigureAwait(false);
         var applied = AppliedAsync();
         var isRead = await Task.WhenAny(applied, node.Ended).ConfigureAwait(false) == applied;
-        if (isRead && node.PublishedState.Current.Members.Count > 0)
+        var endsAtLostValue = salvagesLog && node.Setup.Member.Checkpoints.Segments.HasStopped;
+        if ((isRead || endsAtLostValue) && node.PublishedState.Current.Members.Count > 0)
         {
             return node;
         }

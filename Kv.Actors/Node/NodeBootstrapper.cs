@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Streams;
 using Kv.Actors.Apply;
 using Kv.Actors.Auth;
@@ -197,6 +198,13 @@ internal sealed class NodeBootstrapper
         checkpoints.Attach(
             new LoggedValues(directory.WalPath, StorageExtension.For(system).Log!.Wal, RaftActor.Id),
             failure => setup.Ended.TrySetResult(NodeExitReason.ValueLost(failure.Message)));
+        var log = Logging.GetLogger(system, nameof(LostValues));
+        checkpoints.Segments.Lost = new LostValues(
+            member.PublishedState, identity.Member, term => member.Status.Raft is { IsLeader: true } raft && raft.Term == term,
+            lost => log.Error("this member continues without a superseded value: {0}", lost))
+        {
+            IsSalvage = _host.SalvagesLog,
+        };
         return setup;
     }
 

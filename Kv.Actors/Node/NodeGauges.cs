@@ -32,6 +32,7 @@ internal static class NodeGauges
         metrics.Segments.From(() => segments.Newest.Count);
         metrics.SegmentBytes.From(() => segments.Newest.Sum(static segment => segment.Bytes));
         metrics.RewrittenBytes.From(() => segments.RewrittenBytes);
+        metrics.LostValues.From(() => segments.Lost?.Count ?? 0);
         metrics.QuotaBytes.Set(node.Settings.QuotaBytes);
         metrics.EventQuotaBytes.Set(node.Settings.EventQuotaBytes);
         metrics.EventBytes.From(() => published.Current.Kv.Stats.EventBytes);

@@ -96,6 +96,12 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             return Directive.Stop;
         }
 
+        if (failure is LostValueException lost)                // the store needs it to apply the log
+        {
+            _setup.Member.Checkpoints.Segments.Stop(lost.Path, lost);
+            return Directive.Stop;
+        }
+
         _log.Error(failure, "a part of the node failed, the node stops: {0}", failure.Message);
         _setup.Ended.TrySetResult(NodeExitReason.PartFailed(Sender.Path.Name, failure.Message));
         return Directive.Stop;

@@ -43,6 +43,11 @@ internal sealed class SegmentSource : ISnapshotSource
     /// <exception cref="IOException">The disk is failing, or a file is damaged.</exception>
     public static SegmentSource? Open(SegmentStore store, byte[] id) => store.Files.WithoutSweep(() =>
     {
+        if (store.Lost?.Describe() is { } lost)
+        {
+            throw new IOException(lost);
+        }
+
         var disk = store.Files.Disk;
         if (CheckpointFile.List(disk, store.Files.Path, RaftActor.Id) is not [{ HasSegments: true } newest, ..])
         {

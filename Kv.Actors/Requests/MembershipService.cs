@@ -8,6 +8,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
+using Kv.Actors.Snapshots;
 using Kv.Actors.State;
 
 namespace Kv.Actors.Node;
@@ -26,6 +27,9 @@ public sealed record MembershipDependencies(
 public sealed class MembershipService(
     KvSettings settings, NodeStatus status, PublishedState published, PeerConnectivity peers, MembershipDependencies dependencies, TimeProvider clock)
 {
+    /// <summary>The values that this member has lost. A new member could not get its data, and a new voter would then end the quorum.</summary>
+    internal LostValues? Lost { get; init; }
+
     /// <summary>Registers the handlers of other members' calls that only the leader can answer.</summary>
     public void ServeTo(PeerRpcHandlers handlers)
     {
@@ -61,6 +65,11 @@ public sealed class MembershipService(
         if (CheckAdd(isLearner) is var refused and not KvError.None)
         {
             return (refused, id);
+        }
+
+        if (Lost is { Count: > 0 })
+        {
+            return (KvError.ValueLost, id);
         }
 
         var member = new ClusterMember(id, "", urls, [], isLearner);

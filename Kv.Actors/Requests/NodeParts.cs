@@ -36,7 +36,10 @@ internal sealed record NodeParts(
             setup.Proposer.ProposeConfChangeAsync,
             other => setup.AskAsync<MemberProgress?>(actors.Raft, answer => new RaftCommand.AskProgress(other.Value, answer)),
             setup.AskLeader(actors));
-        var membership = new MembershipService(settings, member.Status, member.PublishedState, member.Connected, dependencies, shared.Clock);
+        var membership = new MembershipService(settings, member.Status, member.PublishedState, member.Connected, dependencies, shared.Clock)
+        {
+            Lost = member.Checkpoints.Segments.Lost,
+        };
         var leases = new LeaseClient(setup, actors, reads, stopping);
         return new NodeParts(system, setup, actors, topLevel, reads, leases, membership, new LeaderTransfer(setup, actors.Raft));
     }

@@ -16,15 +16,22 @@ internal sealed class CheckpointValues(IDiskFile file, Action<Exception> failed)
     {
         try
         {
-            if (file.Read(target, offset) < target.Length || Crc32C.Compute(target) != checksum)
-            {
-                throw new DamagedFileException(file.Path, offset, $"the value of {target.Length} bytes at this offset differs from the written value");
-            }
+            ReadVerified(file, target, offset, checksum);
         }
         catch (IOException failure)
         {
             failed(failure);
             throw;
+        }
+    }
+
+    /// <summary>Reads a value that fills <paramref name="target"/>.</summary>
+    /// <exception cref="IOException">The disk fails, or the checksum does not match.</exception>
+    internal static void ReadVerified(IDiskFile file, Span<byte> target, long offset, uint checksum)
+    {
+        if (file.Read(target, offset) < target.Length || Crc32C.Compute(target) != checksum)
+        {
+            throw new DamagedFileException(file.Path, offset, $"the value of {target.Length} bytes at this offset differs from the written value");
         }
     }
 }

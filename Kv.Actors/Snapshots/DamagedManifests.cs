@@ -12,20 +12,21 @@ namespace Kv.Actors.Snapshots;
 ///  a segment that only the newest one lists    the same
 ///  a segment that both list                    no file is changed, and the start is refused or the member is repaired
 ///  a leader's snapshot after the checkpoint    the same, because the log continues from it
+///  only values of a segment that both list     a member that is alone starts: see <see cref="DamageTolerance"/>
 /// </code>
-/// The indexes are verified. Values are verified if the start is going to read them into memory, or if a read of their segment has failed.
+/// The indexes are verified. Values are verified if the start is going to read them all, or if a read of their segment has stopped the node.
 /// </remarks>
 internal static class DamagedManifests
 {
     /// <summary>Implements <see cref="ICheckpointStore.SetDamagedAside"/>.</summary>
-    public static IReadOnlyList<string> SetAside(SegmentStore store, string persistenceId, long leastSequenceNr)
+    public static IReadOnlyList<string> SetAside(SegmentStore store, string persistenceId, long leastSequenceNr, DamageTolerance tolerance)
     {
         var (disk, directory) = (store.Files.Disk, store.Files.Path);
         var damaged = new List<(CheckpointFile.Entry Entry, DamagedFileException Damage)>();
         CheckpointFile.Entry? usable = null;
         foreach (var entry in CheckpointFile.List(disk, directory, persistenceId))
         {
-            if (!entry.HasSegments || FindDamage(store, entry.Path) is not { } damage)
+            if (!entry.HasSegments || FindDamage(store, entry.Path, readsAllValues: tolerance.IsSalvage) is not { } damage)
             {
                 usable = entry;                                // the snapshot store verifies a file of format 1
                 break;
@@ -36,7 +37,10 @@ internal static class DamagedManifests
 
         if (damaged is [var (_, first), ..] && (usable?.SequenceNr ?? 0) < leastSequenceNr)
         {
-            throw first;
+            var oldest = Math.Min(leastSequenceNr, damaged[0].Entry.SequenceNr);
+            var accepted = damaged.FindIndex(bad => bad.Entry.SequenceNr >= oldest && tolerance.Accepts(store.Files, bad.Entry.Path));
+            usable = accepted < 0 ? throw first : damaged[accepted].Entry;
+            damaged = damaged[..accepted];
         }
 
         if (leastSequenceNr != long.MaxValue && FindReceivedDamage(store, usable) is { } received)      // otherwise the log is given up
@@ -74,13 +78,13 @@ internal static class DamagedManifests
         return received.Where(found => found.Index > index).Select(found => FindDamage(store, found.Path)).FirstOrDefault(static damage => damage is not null);
     }
 
-    private static DamagedFileException? FindDamage(SegmentStore store, string path)
+    private static DamagedFileException? FindDamage(SegmentStore store, string path, bool readsAllValues = false)
     {
         try
         {
             using var manifest = CheckpointFile.Open(store.Files.Disk, path);
             var segments = SegmentManifest.Read(manifest.Reader);
-            store.Files.Verify(segments, readsAllValues: segments.Sum(static segment => segment.LiveWeight) <= store.Limits.MemoryBytes);
+            store.Files.Verify(segments, readsAllValues || segments.Sum(static segment => segment.LiveWeight) <= store.Limits.MemoryBytes);
             return null;
         }
         catch (DamagedFileException damage)

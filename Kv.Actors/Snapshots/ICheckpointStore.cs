@@ -43,9 +43,10 @@ internal interface ICheckpointStore
 
     /// <summary>Verifies the newest manifest and its segments, and sets it aside if it is damaged and an older checkpoint can take its place.</summary>
     /// <param name="leastSequenceNr">The oldest checkpoint that the log continues from; 0 if it is complete.</param>
+    /// <param name="tolerance">Whether damaged values are accepted if no checkpoint can take its place.</param>
     /// <returns>A warning for each manifest that was set aside, or for a newest manifest that is missing.</returns>
     /// <exception cref="DamagedFileException">No checkpoint can take its place. No file was changed.</exception>
-    IReadOnlyList<string> SetDamagedAside(long leastSequenceNr);
+    IReadOnlyList<string> SetDamagedAside(long leastSequenceNr, DamageTolerance tolerance = default);
 
     /// <summary>Starts to load the newest checkpoint in the background.</summary>
     void BeginPreload(BackgroundExecutor executor);

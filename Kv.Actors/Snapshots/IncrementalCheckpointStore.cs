@@ -77,7 +77,8 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> SetDamagedAside(long leastSequenceNr) => DamagedManifests.SetAside(Segments, _persistenceId, leastSequenceNr);
+    public IReadOnlyList<string> SetDamagedAside(long leastSequenceNr, DamageTolerance tolerance = default) =>
+        DamagedManifests.SetAside(Segments, _persistenceId, leastSequenceNr, tolerance);
 
     /// <inheritdoc/>
     public void BeginPreload(BackgroundExecutor executor)
@@ -134,8 +135,11 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
     }
 
     /// <inheritdoc/>
-    public StateMachine LoadSegments(BoltReader manifest, SnapshotMeta meta, StateMachine empty) =>
-        Complete(SegmentLoader.Load(Segments, manifest), manifest, meta, empty);
+    public StateMachine LoadSegments(BoltReader manifest, SnapshotMeta meta, StateMachine empty)
+    {
+        var loaded = SegmentLoader.Load(Segments, manifest);
+        return loaded.Damage is [var first, ..] ? throw first : Complete(loaded, manifest, meta, empty);
+    }
 
     /// <inheritdoc/>
     public void Applied(StoreRoot root, long bytes, bool isReplay, BackgroundExecutor executor) =>
@@ -164,6 +168,11 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
         var machine = empty.CreateEmpty(loaded.Keys);
         machine.Restore(new BoltBucketSource(manifest), meta, keysAreLoaded: true);
         Segments.Adopt(machine.Root.Kv, loaded.Saved);
+        foreach (var damage in Segments.Lost is { IsSalvage: true } ? [] : loaded.Damage)
+        {
+            Segments.ReportDamage(damage.Path);                // the next checkpoint reads the value, which decides whether the member continues
+        }
+
         return machine;
     }
 

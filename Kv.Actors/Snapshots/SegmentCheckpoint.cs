@@ -294,7 +294,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
                 segment = writer.Finish();
             }
 
-            store.Files.Add(segment, _reader);
+            store.Files.Add(segment, _reader, store.IsLost);
             _segments.Add(segment);
             _written.Add(segment.Name, records.Skip(first).Take(next - first));
             bytes += segment.Bytes;
@@ -307,7 +307,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     {
         var value = record.InFile is null ? record.ReadValue().Span : Read(record);
         var (id, weight) = (new RecordId(record.ModRevision, record.Sub), KvWire.BoltBytes(record));
-        var fields = new RecordFields(id, record.CreateRevision, record.Version, record.Lease.Value, value.Length, Crc32C.Compute(value));
+        var fields = new RecordFields(id, record.CreateRevision, record.Version, record.Lease.Value, value.Length, record.ValueChecksum());
         writer.Add(record.Key, fields, value, weight);
         return weight;
     }
@@ -319,7 +319,15 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
             _value = new byte[record.ValueLength];
         }
 
-        record.CopyValueTo(_value);
+        try
+        {
+            record.CopyValueTo(_value);
+        }
+        catch (LostValueException) when (record.IsLost)
+        {
+            return _value.AsSpan(0, record.ValueLength);       // with the original checksum, the damaged bytes stay unreadable in the new segment
+        }
+
         return _value.AsSpan(0, record.ValueLength);
     }
 }

@@ -11,19 +11,21 @@ namespace Kv.Actors.Snapshots;
 /// <summary>The keys that were loaded from the segments of a manifest.</summary>
 /// <param name="Keys">The store, with its restore ended.</param>
 /// <param name="Saved">The segments.</param>
-internal sealed record LoadedSegments(MvccStore Keys, SavedSegments Saved);
+/// <param name="Damage">The damaged values that were found. They stay in their files.</param>
+internal sealed record LoadedSegments(MvccStore Keys, SavedSegments Saved, IReadOnlyList<DamagedFileException> Damage);
 
 /// <summary>Loads the keys of a manifest. Of a store that does not fit into memory it reads only the indexes.</summary>
 internal static class SegmentLoader
 {
     /// <summary>Loads the keys, on any thread. O(live records).</summary>
-    /// <exception cref="DamagedFileException">A segment is damaged or missing.</exception>
+    /// <exception cref="DamagedFileException">A segment is missing, or its index is damaged.</exception>
     public static LoadedSegments Load(SegmentStore store, BoltReader manifest)
     {
         var segments = SegmentManifest.Read(manifest);
         var saved = new SavedSegments(segments, segments is [.., var last] ? SavedSegments.RevisionOf(last.Last) : default, RemovalCount: 0);
         var memory = saved.LiveWeight <= store.Limits.MemoryBytes ? new ValueSegments() : null;
         var (keys, reader) = (new MvccStore(), new SegmentReader());
+        var damage = new List<DamagedFileException>();
         using var undisturbed = NoGcScope.Begin(saved.LiveWeight);
         keys.BeginRestore();
         foreach (var segment in segments)
@@ -32,16 +34,26 @@ internal static class SegmentLoader
             var values = memory is null ? store.OpenValues(segment) : null;
             for (reader.Begin(file, segment); reader.MoveNext();)
             {
-                keys.Restore(Read(reader, memory, values));
+                try
+                {
+                    keys.Restore(Read(reader, memory, values));
+                }
+                catch (DamagedFileException damaged)
+                {
+                    damage.Add(damaged);
+                    values = store.OpenValues(segment);        // for the rest of the segment too
+                    keys.Restore(Read(reader, memory, values));
+                }
             }
         }
 
         keys.EndRestore(EtcdSchema.ReadMetadata(new BoltBucketSource(manifest)).CompactRevision);
-        return new LoadedSegments(keys, saved with
+        saved = saved with
         {
             InUse = memory is null ? segments.Select(static segment => segment.Name).ToHashSet() : [],
             HasRewritesLeft = store.Planner.Choose(segments, 0).Count > 0,
-        });
+        };
+        return new LoadedSegments(keys, saved, damage);
     }
 
     private static KeyVersion Read(SegmentReader reader, ValueSegments? memory, ValueFile? values)

@@ -52,16 +52,16 @@ internal sealed class SegmentScrubActor : HandlerActor, IWithTimers
         }
 
         _scrubbedTo = next.Last;
-        var files = _store.Files;
-        _executor.Run("segment scrub", () => Verify(files, next)).PipeTo(
+        var store = _store;
+        _executor.Run("segment scrub", () => Verify(store, next)).PipeTo(
             Self, success: () => new Scrubbed(next, null), failure: cause => new Scrubbed(next, cause));
     }
 
-    private static void Verify(SegmentDirectory files, SegmentInfo segment)
+    private static void Verify(SegmentStore store, SegmentInfo segment)
     {
-        using var file = files.Open(segment);
+        using var file = store.Files.Open(segment);
         file.DropCache();                                      // the cache may hold a good copy of a bad sector
-        new SegmentReader().Verify(file, segment);
+        new SegmentReader().Verify(file, segment, store.IsLost);
     }
 
     private void Report(Scrubbed scrubbed)

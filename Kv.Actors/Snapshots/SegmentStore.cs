@@ -26,7 +26,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     private readonly Lock _raising = new();                    // a checkpoint and a transfer may both be the first to need format 2
     private readonly HashSet<string> _damaged = [];
     private volatile SavedSegments _newest = SavedSegments.None;
-    private volatile bool _hasFormat1Checkpoint, _olderHoldsSpace;
+    private volatile bool _hasFormat1Checkpoint, _olderHoldsSpace, _hasStopped;
     private long _lastRewrittenBytes, _rewrittenBytes, _manifestBytes;
 
     /// <summary>The directory.</summary>
@@ -37,6 +37,12 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
 
     /// <summary>Moves values out of memory; null to leave them in place.</summary>
     public ValuePlacement? Values => values;
+
+    /// <summary>The values that the member continues without. While it is null, every failed read stops the node.</summary>
+    public LostValues? Lost { get; set; }
+
+    /// <summary>Whether <see cref="Stop"/> was called.</summary>
+    public bool HasStopped => _hasStopped;
 
     /// <summary>Decides which segments are rewritten.</summary>
     public SegmentPlanner Planner { get; } = new(limits.SegmentBytes);
@@ -87,6 +93,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     {
         Adopt(root, saved);
         root.Removals.DropBefore(root.RemovalCount);
+        Lost?.Saved(root);
         HasFormat1Checkpoint = false;
         Interlocked.Exchange(ref _manifestBytes, manifestBytes);
         Interlocked.Exchange(ref _lastRewrittenBytes, rewrittenBytes);
@@ -131,7 +138,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
 
         lock (_gate)
         {
-            if (_damaged.Count > 0)
+            if (_damaged.Count > 0 || Lost?.HasRemoved(root) == true)
             {
                 return TimeSpan.Zero;
             }
@@ -145,7 +152,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
             : null;
     }
 
-    /// <summary>Makes the next checkpoint write a segment again from the store. That succeeds unless a damaged value has no other copy.</summary>
+    /// <summary>Makes the next checkpoint write a segment again from the store. A value without another copy is lost: see <see cref="LostValues"/>.</summary>
     public void ReportDamage(string path)
     {
         lock (_gate)
@@ -163,23 +170,26 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
         }
     }
 
-    /// <summary>Opens a segment to read values from. A failed read marks the segment for the next start, and stops the node.</summary>
-    public ValueFile OpenValues(SegmentInfo segment)
-    {
-        var file = files.Open(segment);
-        return new CheckpointValues(file, failure =>
-        {
-            try
-            {
-                files.MarkDamaged(file.Path);
-            }
-            catch (Exception unmarked) when (unmarked is IOException or UnauthorizedAccessException)
-            {
-                failure = new IOException($"{failure.Message}; this could not be recorded for the next start: {unmarked.Message}", failure);
-            }
+    /// <summary>Opens a segment to read values from.</summary>
+    public ValueFile OpenValues(SegmentInfo segment) => new SegmentValues(files.Open(segment), this);
 
-            values?.ReadFailed?.Invoke(failure);
-        });
+    /// <summary>Whether the value of a record is lost, so that its segment cannot be any better than it is.</summary>
+    public bool IsLost(RecordId record) => Lost?.Contains(SavedSegments.RevisionOf(record)) == true;
+
+    /// <summary>Marks a segment for the next start, and stops the node, because it cannot continue without a value.</summary>
+    public void Stop(string segmentPath, IOException failure)
+    {
+        _hasStopped = true;
+        try
+        {
+            files.MarkDamaged(segmentPath);
+        }
+        catch (Exception unmarked) when (unmarked is IOException or UnauthorizedAccessException)
+        {
+            failure = new IOException($"{failure.Message}; this could not be recorded for the next start: {unmarked.Message}", failure);
+        }
+
+        values?.ReadFailed?.Invoke(failure);
     }
 
     /// <summary>Raises the directory to format 2, before it gets a manifest that older releases would overlook.</summary>

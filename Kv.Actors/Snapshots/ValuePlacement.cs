@@ -276,9 +276,9 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         var segments = new ValueSegments();
         foreach (var record in records)
         {
-            if (record.ValueLength > 0 && !stay.Contains(record.Place.Holder))
+            if (record.ValueLength > 0 && !stay.Contains(record.Place.Holder) && record.TryReadValue(out var value))
             {
-                record.MoveValue(segments.Add(record.ReadValue().Span));
+                record.MoveValue(segments.Add(value.Span));
             }
         }
     }

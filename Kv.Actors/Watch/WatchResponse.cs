@@ -101,6 +101,10 @@ public readonly struct WatchResponse
     public static WatchResponse Compacted(long watchId, long compactRevision) =>
         new(WatchResponseKind.Compacted, watchId, compactRevision);
 
+    /// <summary>Creates the response of a compaction, with a reason if the revision is unavailable for another cause.</summary>
+    internal static WatchResponse Compacted(long watchId, long compactRevision, string? reason) =>
+        new(WatchResponseKind.Compacted, watchId, compactRevision, reason);
+
     /// <summary>Creates a progress response: everything up to <paramref name="revision"/> was sent.</summary>
     public static WatchResponse Progress(long watchId, long revision) => new(WatchResponseKind.Progress, watchId, revision);
 

@@ -26,6 +26,9 @@ public sealed class WatchStreamCore
     /// <summary>The reason for refusing a watcher when the memory for long keys is used up.</summary>
     public const string LongKeysReason = "rpc error: code = ResourceExhausted desc = etcdserver: too many watches of long keys";
 
+    /// <summary>The reason for ending a watcher whose next event needs a lost value.</summary>
+    internal const string LostValueReason = "kvactors: the value of an old revision is damaged on this member's disk";
+
     private readonly WatchLimits _limits;
     private readonly WatchKeyMemory _keys;
     private readonly Dictionary<long, WatchCursor> _watchers = [];
@@ -466,18 +469,43 @@ public sealed class WatchStreamCore
         {
             var found = cursor.Found!;
             cursor.Found = null;
-            var batch = found[0].Batch;
-            var response = found.Count == batch.Count && found[^1].Batch == batch
-                ? WatchResponse.Events(cursor.Id, history.CurrentRevision, batch, cursor.Spec.PrevKv)
-                : WatchResponse.Events(cursor.Id, history.CurrentRevision, new EventRun([.. found]), cursor.Spec.PrevKv);
-            AddEvents(cursor, response, Math.Max(group.Next, found[^1].Batch.Revision + 1));     // the group may not have got past that revision yet
+            var lost = RemoveFromLost(found, cursor.Spec.PrevKv);
+            if (found is [{ Batch: var batch }, ..])
+            {
+                var response = found.Count == batch.Count && found[^1].Batch == batch
+                    ? WatchResponse.Events(cursor.Id, history.CurrentRevision, batch, cursor.Spec.PrevKv)
+                    : WatchResponse.Events(cursor.Id, history.CurrentRevision, new EventRun([.. found]), cursor.Spec.PrevKv);
+                AddEvents(cursor, response, Math.Max(group.Next, found[^1].Batch.Revision + 1));     // the group may not have got past that revision yet
+            }
+
+            if (lost is { } revision)
+            {
+                EndByCompaction(cursor, revision + 1, LostValueReason);        // clients recover from a compaction, but retry after other cancellations
+            }
         }
 
         _touched.Clear();
         return group.Next > upTo;
     }
 
-    private void EndByCompaction(WatchCursor cursor, long compactRevision)
+    /// <summary>Removes the events from the first revision on that needs a lost value, and returns that revision; null if there is none.</summary>
+    private static long? RemoveFromLost(List<EventRef> found, bool prevKv)
+    {
+        foreach (var (batch, index) in found)
+        {
+            if (batch[index].IsLost || (prevKv && batch.Previous(index) is { IsLost: true }))
+            {
+                RemoveFrom(found, batch.Revision);
+                return batch.Revision;
+            }
+        }
+
+        return null;
+
+        static void RemoveFrom(List<EventRef> events, long revision) => events.RemoveAll(each => each.Batch.Revision >= revision);
+    }
+
+    private void EndByCompaction(WatchCursor cursor, long compactRevision, string? reason = null)
     {
         cursor.State = WatchState.Compacted;
         if (cursor.KnownToHub)
@@ -486,7 +514,7 @@ public sealed class WatchStreamCore
             Outbox.Add(new WatchHubCommand.Remove(cursor));
         }
 
-        _queue.Add(WatchResponse.Compacted(cursor.Id, compactRevision));
+        _queue.Add(WatchResponse.Compacted(cursor.Id, compactRevision, reason));
     }
 
     private void AddEvents(WatchCursor cursor, in WatchResponse response, long next)

@@ -415,7 +415,7 @@ public static class EtcdFlags
             new EtcdFlag(
                 SaveSnapshotFlag, Text, "", General,
                 "Saves the contents of the data directory to this file, like 'etcdctl snapshot save', and exits. "
-                    + "For a member that is stopped or refuses to start."),
+                    + "For a member that is stopped or refuses to start. The exit code is 3 if the file lacks damaged values."),
             new EtcdFlag("version", Bool, "false", General, "Prints the version and exits."),
             new EtcdFlag("help", Bool, "false", General, "Prints this text and exits."),
             new EtcdFlag("h", Bool, "false", General, "Short for --help.") { AliasOf = "help" },

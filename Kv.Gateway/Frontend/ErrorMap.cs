@@ -135,6 +135,7 @@ public static class ErrorMap
                 "kvactors: this cluster follows an etcd and takes no writes before the switch (POST /v3/takeover/switch): write to that etcd"),
         KvError.TakeoverOutOfStep => new(StatusCode.FailedPrecondition, "kvactors: this cluster follows no etcd"),
         KvError.EventsFull => new(StatusCode.ResourceExhausted, "kvactors: the events of persistent actors have used up their quota (kv.events.quota-bytes)"),
+        KvError.ValueLost => new(StatusCode.DataLoss, "kvactors: the value of an old revision is damaged on this member's disk"),
         KvError.KeyReserved => new(StatusCode.FailedPrecondition, "kvactors: the request covers keys under zookeeper/, which only their own API may change"),
         KvError.HealthUnknownService => new(StatusCode.NotFound, "unknown service"),
         _ => throw new ArgumentOutOfRangeException(nameof(error), error, "an error without a status: add its row here"),

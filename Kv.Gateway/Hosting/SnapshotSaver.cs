@@ -1,6 +1,9 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Snapshots;
+using Kv.Actors.State;
 using Kv.Gateway.Config;
 
 namespace Kv.Gateway.Hosting;
@@ -8,10 +11,13 @@ namespace Kv.Gateway.Hosting;
 /// <summary><c>--save-snapshot</c>: saves a stopped member's data as a snapshot for etcd's tools, even if the member refuses to start.</summary>
 internal static class SnapshotSaver
 {
+    /// <summary>The exit code if a snapshot was saved, but lacks damaged values.</summary>
+    private const int SalvagedExitCode = 3;
+
     /// <summary>Saves the snapshot and reports the result.</summary>
     /// <param name="options">The member's directories.</param>
     /// <param name="file">The snapshot's path. It must not exist.</param>
-    /// <param name="output">Receives one line.</param>
+    /// <param name="output">Receives a line for each lost value, and one with the result.</param>
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(KvServerOptions options, string file, TextWriter output)
     {
@@ -23,10 +29,10 @@ internal static class SnapshotSaver
                 throw new IOException($"{(File.Exists(file) ? file : copy)} already exists: choose another file name");
             }
 
-            var saved = await StoppedMember.ReadAsync(
+            var (report, exitCode) = await StoppedMember.ReadAsync(
                 options, new MemberCopy(copy, SalvagesLog: true), node => SaveAsync(options, node, file)).ConfigureAwait(false);
-            await output.WriteLineAsync(saved).ConfigureAwait(false);
-            return 0;
+            await output.WriteLineAsync(report).ConfigureAwait(false);
+            return exitCode;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
         {
@@ -35,21 +41,49 @@ internal static class SnapshotSaver
         }
     }
 
-    private static async Task<string> SaveAsync(KvServerOptions options, KvNode node, string file)
+    private static async Task<(string Report, int ExitCode)> SaveAsync(KvServerOptions options, KvNode node, string file)
     {
         var root = node.PublishedState.Current;
-        await WriteAsync(node, file).ConfigureAwait(false);
-        return string.Create(CultureInfo.InvariantCulture, $"saved {options.DataDir} to {file}: revision {root.Kv.CurrentRevision}, {root.Kv.Stats.Keys} keys");
+        if (node.Setup.Member.Checkpoints.Segments.HasStopped)
+        {
+            var rest = string.Create(
+                CultureInfo.InvariantCulture, $"lost: the writes after revision {root.Kv.CurrentRevision}, because one of them needs a damaged value");
+            return ($"{rest}\n{await SalvageAsync(options, root, file).ConfigureAwait(false)}", SalvagedExitCode);
+        }
+
+        try
+        {
+            await using var snapshot = await node.OpenSnapshotAsync(CancellationToken.None).ConfigureAwait(false);
+            await WriteAsync(file, snapshot.CopyTo).ConfigureAwait(false);
+        }
+        catch (LostValueException)
+        {
+            return (await SalvageAsync(options, root, file).ConfigureAwait(false), SalvagedExitCode);
+        }
+
+        var saved = string.Create(
+            CultureInfo.InvariantCulture, $"saved {options.DataDir} to {file}: revision {root.Kv.CurrentRevision}, {root.Kv.Stats.Keys} keys");
+        return (saved, 0);
+    }
+
+    private static async Task<string> SalvageAsync(KvServerOptions options, StoreRoot root, string file)
+    {
+        var salvaged = new SalvagedSnapshot(root);
+        await WriteAsync(file, salvaged.WriteTo).ConfigureAwait(false);
+        var summary = string.Create(
+            CultureInfo.InvariantCulture,
+            $"salvaged {options.DataDir} to {file}: revision {root.Kv.CurrentRevision}, {salvaged.Keys} keys. "
+            + $"The snapshot is incomplete: it lacks what is listed above, and its history is compacted to revision {salvaged.CompactRevision}");
+        return string.Join('\n', salvaged.Losses.Select(static loss => $"lost: {loss}").Append(summary));
     }
 
     /// <summary>Writes the database followed by its SHA-256, as etcd's tools expect. The file gets its final name only when it is complete.</summary>
-    private static async Task WriteAsync(KvNode node, string file)
+    private static async Task WriteAsync(string file, Action<Stream> writeDatabase)
     {
         var partial = $"{file}.part";
-        await using (var snapshot = await node.OpenSnapshotAsync(CancellationToken.None).ConfigureAwait(false))
         await using (var target = File.Create(partial))
         {
-            await snapshot.CopyToAsync(target).ConfigureAwait(false);
+            writeDatabase(target);
             target.Position = 0;
             var hash = await SHA256.HashDataAsync(target).ConfigureAwait(false);
             await target.WriteAsync(hash).ConfigureAwait(false);

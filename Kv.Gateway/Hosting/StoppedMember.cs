@@ -9,7 +9,7 @@ namespace Kv.Gateway.Hosting;
 /// <summary>Which of a stopped member's files are read, and where they are copied to.</summary>
 /// <param name="Path">The directory for the copy. It is deleted before and after use.</param>
 /// <param name="Suffix">The suffix of a set of files that were set aside; empty for the current files.</param>
-/// <param name="SalvagesLog">Whether a damaged log is read up to the damage.</param>
+/// <param name="SalvagesLog">Whether a damaged log is read up to the damage, and damaged values are accepted.</param>
 internal sealed record MemberCopy(string Path, string Suffix = "", bool SalvagesLog = false);
 
 /// <summary>Reads a stopped member's data, even if the member refuses to start.</summary>

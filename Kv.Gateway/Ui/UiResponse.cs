@@ -38,6 +38,10 @@ internal static class UiResponse
         {
             await RefuseAsync(http, refused.Status).ConfigureAwait(false);
         }
+        catch (LostValueException) when (!http.Response.HasStarted)
+        {
+            await RefuseAsync(http, ErrorMap.Status(KvError.ValueLost)).ConfigureAwait(false);
+        }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {
             return;                                            // the client has disconnected

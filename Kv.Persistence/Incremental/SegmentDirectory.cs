@@ -7,7 +7,7 @@ namespace Kv.Persistence.Incremental;
 /// <remarks><code>
 ///  0000000000000002-0000f000-0badf00d.kvseg           a segment: first revision, records, checksum of the index
 ///  0000000000000002-0000f000-0badf00d.kvseg.part      being received from a leader
-///  0000000000000002-0000f000-0badf00d.kvseg.damaged   marker: a read has failed, so the next start verifies all of its values
+///  0000000000000002-0000f000-0badf00d.kvseg.damaged   marker: a failed read has stopped the node, so the next start verifies all of its values
 ///  new.kvseg.tmp                                      being written by a checkpoint
 /// </code></remarks>
 internal sealed class SegmentDirectory(IDisk disk, string directory)
@@ -54,11 +54,11 @@ internal sealed class SegmentDirectory(IDisk disk, string directory)
     /// <summary>Verifies the file of <see cref="Create"/>, which will be the only copy of its records, and names it.</summary>
     /// <remarks>It is protected from <see cref="Sweep"/> until <see cref="EndCheckpoint"/>. The name is durable once the directory is synced.</remarks>
     /// <exception cref="DamagedFileException">The file does not hold the data that was written.</exception>
-    public void Add(SegmentInfo segment, SegmentReader reader)
+    public void Add(SegmentInfo segment, SegmentReader reader, Func<RecordId, bool>? isLost = null)
     {
         using (var file = disk.Open(Temporary, DiskOpen.Read))
         {
-            reader.Verify(file, segment);
+            reader.Verify(file, segment, isLost);
         }
 
         lock (_gate)

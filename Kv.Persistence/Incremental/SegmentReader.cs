@@ -126,13 +126,19 @@ internal sealed class SegmentReader
     }
 
     /// <summary>Verifies the index and all live values of a segment.</summary>
+    /// <param name="file">The segment's file.</param>
+    /// <param name="segment">The manifest's description.</param>
+    /// <param name="isLost">Selects the values that are known to be damaged, and are skipped.</param>
     /// <exception cref="DamagedFileException">The file does not match the description.</exception>
-    public void Verify(IDiskFile file, SegmentInfo segment)
+    public void Verify(IDiskFile file, SegmentInfo segment, Func<RecordId, bool>? isLost = null)
     {
         Begin(file, segment);
         while (MoveNext())
         {
-            ReadValue();
+            if (isLost?.Invoke(Fields.Id) != true)
+            {
+                ReadValue();
+            }
         }
     }
 

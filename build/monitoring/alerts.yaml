@@ -48,7 +48,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has found a damaged checkpoint segment on its disk"
-          description: "Its log names the file. The member writes it again if it can, and stops otherwise. See \"Damaged files\" in docs/operating/recovery.md."
+          description: "Its log names the file. The member writes it again if it can. See \"Damaged files\" in docs/operating/recovery.md."
+      - alert: KvValueLost
+        expr: kvactors_values_lost > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has lost {{ $value }} values of old revisions"
+          description: "It serves, but snapshots and backups fail until a compaction. See \"A lost old revision\" in docs/operating/recovery.md."
       - alert: KvNearlyFull
         expr: (etcd_mvcc_db_total_size_in_bytes - kvactors_events_bytes) / etcd_server_quota_backend_bytes > 0.8
         for: 1m

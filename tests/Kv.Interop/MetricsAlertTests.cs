@@ -152,6 +152,20 @@ public sealed partial class MetricsAlertTests : IDisposable
         Assert.True(await files.WaitAsync(_ => File.ReadAllBytes(segment).AsSpan().SequenceEqual(intact)), server.Log);
     }
 
+    [InteropFact("prometheus")]
+    public async Task An_alert_fires_when_a_single_member_has_lost_a_superseded_value()
+    {
+        var hocon = Path.Combine(_folder, "lost.conf");
+        await File.WriteAllTextAsync(hocon, "kv.store { value-memory-bytes = 0, scrub-interval = 100ms }");
+        await using var server = await KvServer.StartAsync("--hocon", hocon);
+        await using var prometheus = await StartPrometheusAsync([server.Endpoint]);
+        await PutAsync(server.Url, bytes: 100);
+        await PutAsync(server.Url, bytes: 100);
+        await CheckpointAsync(server);
+        new DataFiles(server.DataDir).DamageValue("k");
+        await prometheus.FiredAsync("KvValueLost");
+    }
+
     /// <summary>The member's disk is rolled back to before its last backup.</summary>
     [InteropFact("prometheus")]
     public async Task An_alert_fires_when_backups_hold_data_that_the_cluster_does_not_have()

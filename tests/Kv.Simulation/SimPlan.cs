@@ -102,6 +102,12 @@ internal enum FaultKinds
     /// <summary>All disks are slow at once, by seconds. An overload may outlast the other faults, and the cluster must then write nevertheless.</summary>
     Overload = 1048576,
 
+    /// <summary>
+    /// Together with <see cref="Damage"/>, for a single member: superseded values are damaged too, and the operator has no copy of their files. Not in
+    /// <see cref="All"/>.
+    /// </summary>
+    NoCopy = 2097152,
+
     /// <summary>Disks stay full until an operator acts, and the run ends with the manual's procedure for a full disk. Not in <see cref="All"/>.</summary>
     Full = 4194304,
 

@@ -15,4 +15,6 @@ internal static class StorageEvents
     public const string SpaceAfterFreeing = "full disk that gives space back after the named bytes are freed";
     public const string StopForDamage = "stop that names a damaged file";
     public const string RefusalForDamage = "refusal that names a damaged file";
+    public const string WatchEndedByDamage = "watcher cancelled at a lost value";
+    public const string CompactionForDamage = "compaction after the alarm of a lost value";
 }

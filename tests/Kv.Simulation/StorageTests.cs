@@ -43,6 +43,11 @@ public class StorageTests
         Reaches(SimPlan.Damage with { Members = 1 }, StorageEvents.StopForDamage, StorageEvents.RefusalForDamage);
 
     [Fact]
+    public void A_lone_member_continues_without_a_superseded_value_of_which_there_is_no_copy() => Reaches(
+        SimPlan.Damage with { Members = 1, Faults = SimPlan.Damage.Faults | FaultKinds.NoCopy },
+        HistoryDamage.Name, StorageEvents.WatchEndedByDamage, StorageEvents.CompactionForDamage);
+
+    [Fact]
     public void A_cluster_migrates_from_format_1_under_all_faults() => Reaches(SimPlan.Update, StorageEvents.Format1Checkpoint, StorageEvents.Migration);
 
     private static void Reaches(SimPlan plan, params string[] wanted)

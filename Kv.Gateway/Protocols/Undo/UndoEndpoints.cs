@@ -116,6 +116,10 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
         {
             report = KvError.Stopped;
         }
+        catch (LostValueException)
+        {
+            report = KvError.ValueLost;
+        }
         finally
         {
             await ended.CancelAsync().ConfigureAwait(false);

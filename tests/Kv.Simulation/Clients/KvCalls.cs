@@ -64,7 +64,8 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
 
     /// <summary>Whether an error proves that the request had no effect and never will.</summary>
     public static bool IsSure(KvError error) => error is not (KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost
-        or KvError.TimeoutWaitAppliedIndex or KvError.DeadlineExceeded or KvError.LeaderChanged or KvError.Stopped or KvError.Canceled or KvError.Unhealthy);
+        or KvError.TimeoutWaitAppliedIndex or KvError.DeadlineExceeded or KvError.LeaderChanged or KvError.Stopped or KvError.Canceled or KvError.Unhealthy
+        or KvError.ValueLost);
 
     /// <summary>Proposes through a member. A learner refuses that if it does not serve this kind of call.</summary>
     public static Task<Outcome<T>> ProposeAsync<T>(KvNode node, InternalRaftRequest request, string user = AuthState.Root, CallKind call = CallKind.Etcd)

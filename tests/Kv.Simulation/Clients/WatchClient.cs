@@ -125,7 +125,8 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
         {
             Take(response, over);
         }
-        catch (IOException failure) when (from.DamagedFiles.Any(name => failure.Message.Contains(name, StringComparison.Ordinal)))
+        catch (IOException failure) when (from.DamagedFiles.Any(name => failure.Message.Contains(name, StringComparison.Ordinal))
+            || (failure is LostValueException && from.DamagedFiles.Count > 0))        // a rewrite may have moved the value to another file
         {
             over.TrySetResult();
         }
@@ -152,6 +153,10 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
             case WatchResponseKind.Progress:
                 caller.World.Trace?.Write($"{Log.Name} is notified of progress to {response.Revision}");
                 Log.Add(new WatchBatch(history.Mark(), response.Revision, []));
+                break;
+            case WatchResponseKind.Compacted when response.CancelReason.Length > 0 && At?.DamagedFiles.Count > 0:
+                caller.World.Count(StorageEvents.WatchEndedByDamage);
+                over.TrySetResult();                           // it resumes at the same revision, until a real compaction ends it
                 break;
             case WatchResponseKind.Compacted:
                 caller.World.Trace?.Write($"{Log.Name} is cancelled: compacted at {response.CompactRevision}");

@@ -13,6 +13,7 @@ namespace Kv.Simulation.Faults;
 internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int> count)
 {
     private const int MaxInterruptions = 3;
+    private readonly HistoryDamage _history = new(world, random, count);
     private Original? _last;
     private int _interruptions;
     private bool _ended;
@@ -37,6 +38,13 @@ internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int
         }
 
         machine = world.Used.FirstOrDefault(each => StoredFiles.Received(each).Count > 0 && random.NextBool(0.8)) ?? machine;
+        if (_history.TryDamage(machine) is { } lost)
+        {
+            _last = new Original(machine, machine.Disk, lost, Bytes: null);
+            return;
+        }
+
+        machine.HasHistoryDamage = false;
         var (isLeader, isRunning) = (machine.Process!.Raft!.Role == Role.Leader, random.NextBool(0.5));
         if (!isRunning)
         {
@@ -113,20 +121,27 @@ internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int
     /// <returns>False if the member has to be replaced instead.</returns>
     public bool PutBack(SimMachine machine)
     {
-        if (world.Members.Count != 1 || _last is not { } last || machine.Refusal?.Contains(last.Path, StringComparison.Ordinal) != true)
+        if (world.Members.Count != 1 || _last is not { Bytes: { } bytes } last || machine.Refusal?.Contains(last.Path, StringComparison.Ordinal) != true)
         {
             return false;
         }
 
         machine.Kill();
-        machine.Disk.Overwrite(last.Path, last.Bytes);
+        machine.Disk.Overwrite(last.Path, bytes);
         machine.Repaired();
         world.Trace?.Write($"n{machine.Number} gets an intact copy of {last.Path}");
         return true;
     }
 
-    /// <summary>Stops damaging files. It repairs none.</summary>
-    public void End() => _ended = true;
+    /// <summary>Stops damaging files. It repairs none, but the operator of a single member compacts what that member reports as lost.</summary>
+    public void End()
+    {
+        _ended = true;
+        if (_last is not null && world.Members.Count == 1)
+        {
+            _history.AnswerAlarms();
+        }
+    }
 
     private static bool AreIntact(SimMachine machine, List<SegmentInfo>? segments) =>
         segments?.TrueForAll(segment => StoredFiles.IsIntact(machine, segment)) == true;
@@ -215,6 +230,6 @@ internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int
         world.Trace?.Write($"n{machine.Number} {path}");
     }
 
-    /// <summary>A file as it was before its damage.</summary>
-    private sealed record Original(SimMachine Machine, SimDisk Disk, string Path, byte[] Bytes);
+    /// <summary>A file as it was before its damage. The bytes are null if the operator has no copy.</summary>
+    private sealed record Original(SimMachine Machine, SimDisk Disk, string Path, byte[]? Bytes);
 }

@@ -101,6 +101,9 @@ internal sealed class SimMachine
     /// <summary>The names of the files that <see cref="FileDamage"/> has damaged on its disk. A process may end if its message names one of them.</summary>
     public HashSet<string> DamagedFiles { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>Whether the last damage is in a superseded value that nobody can replace. No process may end because of it.</summary>
+    public bool HasHistoryDamage { get; set; }
+
     /// <summary>Checks the manifests that its processes store.</summary>
     public SegmentChecker Segments { get; }
 
@@ -397,7 +400,7 @@ internal sealed class SimMachine
             return;
         }
 
-        if (DamagedFiles.Any(name => why.Contains(name, StringComparison.Ordinal)))
+        if (!HasHistoryDamage && DamagedFiles.Any(name => why.Contains(name, StringComparison.Ordinal)))
         {
             var refuses = !IsServing && Checkers.Refusal.IsClear(why);
             World.Count(refuses ? StorageEvents.RefusalForDamage : StorageEvents.StopForDamage);

@@ -75,7 +75,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
                 return;
             }
 
-            var part = KvMapper.ToResponse(chunk, request.KeysOnly);
+            var part = ResponseOf(chunk, request);
             (part.Header, part.More, part.Count) = (null, false, 0);
             await responseStream.WriteAsync(new RangeStreamResponse { RangeResponse = part }).ConfigureAwait(false);
         }
@@ -161,7 +161,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
     private Outcome<RangeResult> RangeOf(StoreRoot root, RangeRequest request, long asked = 0)
     {
         var started = Stopwatch.GetTimestamp();
-        var result = root.Kv.Range(KvMapper.QueryOf(request));
+        var result = VerifiedRange.Read(root.Kv, KvMapper.QueryOf(request), request.KeysOnly);
         var took = Stopwatch.GetElapsedTime(started);
         (result.Ok ? _succeeded : _failed).Record(took.TotalSeconds);
         node.Metrics.Ranges.Add();
@@ -189,9 +189,21 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         RaftTerm = node.Status.Raft.Term,
     };
 
+    private static RangeResponse ResponseOf(RangeResult chunk, RangeRequest request)
+    {
+        try
+        {
+            return KvMapper.ToResponse(chunk, request.KeysOnly);
+        }
+        catch (LostValueException)
+        {
+            throw ErrorMap.Exception(KvError.ValueLost);
+        }
+    }
+
     private RangeStreamResponse Last(StoreRoot root, RangeResult chunk, RangeRequest request, RangePager? pager)
     {
-        var last = KvMapper.ToResponse(chunk, request.KeysOnly);
+        var last = ResponseOf(chunk, request);
         last.Header = node.Status.Header(root.Kv.CurrentRevision);
         if (pager is not null)
         {

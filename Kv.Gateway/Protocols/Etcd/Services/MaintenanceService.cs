@@ -50,6 +50,11 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
             response.Errors.Add(ErrorMap.Text(KvError.NoLeader));
         }
 
+        if (node.LostValues is { } lost)
+        {
+            response.Errors.Add($"kvactors: {lost}");
+        }
+
         foreach (var alarm in root.Alarms.All)
         {
             response.Errors.Add(alarm.MemberID == 0
@@ -67,7 +72,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         return await node.HashAsync(() =>
         {
             var started = Stopwatch.GetTimestamp();
-            var hash = DatabaseHash.Compute(root);
+            var hash = HashOf(root);
             node.Metrics.HashDuration.RecordSince(started);
             return new HashResponse { Header = node.Status.Header(root.Kv.CurrentRevision), Hash = hash };
         }, context.CancellationToken).ConfigureAwait(false);
@@ -144,7 +149,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         }
         catch (IOException failed)
         {
-            throw new RpcException(new Status(StatusCode.Unknown, failed.Message));
+            throw new RpcException(new Status(failed is LostValueException ? StatusCode.DataLoss : StatusCode.Unknown, failed.Message));
         }
     }
 
@@ -259,6 +264,18 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
             Header = node.Status.Header(current.Kv.CurrentRevision),
             Version = current.ClusterVersion?[..current.ClusterVersion.LastIndexOf('.')] ?? "",
         };
+    }
+
+    private static uint HashOf(StoreRoot root)
+    {
+        try
+        {
+            return DatabaseHash.Compute(root);
+        }
+        catch (LostValueException)
+        {
+            throw ErrorMap.Exception(KvError.ValueLost);
+        }
     }
 
     private static string AlarmName(AlarmType alarm) => alarm switch

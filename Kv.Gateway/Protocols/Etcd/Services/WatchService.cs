@@ -117,7 +117,15 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
         for (var i = 0; i < batch.Responses.Length; i++)
         {
             writer.WriteOptions = i < batch.Responses.Length - 1 ? Buffered : WriteOptions.Default;
-            await writer.WriteAsync(new WatchFrame(batch.Responses[i], header)).ConfigureAwait(false);
+            try
+            {
+                await writer.WriteAsync(new WatchFrame(batch.Responses[i], header)).ConfigureAwait(false);
+            }
+            catch (LostValueException)
+            {
+                // The client resumes its watchers. The loss is known by then, so only those that need the value are cancelled.
+                throw new RpcException(new Status(StatusCode.Unavailable, ErrorMap.Text(KvError.ValueLost)));
+            }
         }
     }
 }

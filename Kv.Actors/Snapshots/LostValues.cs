@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Kv.Actors.Apply;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.State;
+
+namespace Kv.Actors.Snapshots;
+
+/// <summary>Decides whether a member continues after a failed read from a segment, and remembers the values that it has lost. Thread-safe.</summary>
+/// <remarks>
+/// <code>
+///  another voter   the value                                        result
+///  yes             any                                              the member stops, and is repaired from the others
+///  no              superseded                                       the read fails, and the value is lost until a compaction removes it
+///  no              current                                          the member stops, because the next write may depend on it
+///  no              current, but the log is not completely applied   the read fails, and a later read decides
+/// </code>
+/// Nothing is stored: after a restart, the start, the scrub or a read finds the damage again.
+/// </remarks>
+/// <param name="published">The member's state.</param>
+/// <param name="self">The member's id.</param>
+/// <param name="leadsIn">Whether the member is the leader in a term. A state of that term has all entries of the log that the member started with.</param>
+/// <param name="report">Logs a value that is found to be lost.</param>
+internal sealed class LostValues(PublishedState published, NodeId self, Func<ulong, bool> leadsIn, Action<string> report)
+{
+    private ImmutableDictionary<Revision, long> _supersededAt = ImmutableDictionary<Revision, long>.Empty;
+
+    /// <summary>Whether the node only salvages a stopped member's data, so that no failed read stops it.</summary>
+    public bool IsSalvage { get; init; }
+
+    /// <summary>The number of lost values that are not compacted yet.</summary>
+    public int Count => Uncompacted().Count;
+
+    /// <summary>Whether no other member can replace a member's data. A learner cannot admit it again, and a voter that has not started has no data.</summary>
+    public static bool IsAlone(NodeId self, MemberSet members) => !members.All.Any(other => other.Id != self && !other.IsLearner && other.Name.Length > 0);
+
+    /// <summary>Names a superseded version in a message.</summary>
+    public static string NameOf(KeyVersion version) =>
+        string.Create(CultureInfo.InvariantCulture, $"revision {version.ModRevision} of key {RequestText.Of(version.Key)}");
+
+    /// <summary>Says how many values are lost and which compaction removes them; null if there are none.</summary>
+    public string? Describe() => Uncompacted() is { Count: > 0 } lost
+        ? string.Create(CultureInfo.InvariantCulture, $"damaged values of old revisions on this member's disk: {lost.Count}; compact to revision {lost.Max()}")
+        : null;
+
+    /// <summary>Whether the value of a record is lost, and the member continues without it.</summary>
+    public bool Contains(Revision revision) => Volatile.Read(ref _supersededAt).ContainsKey(revision) && IsAlone(self, published.Current.Members);
+
+    /// <summary>Whether a state lacks a lost record that the newest checkpoint may still have.</summary>
+    public bool HasRemoved(MvccRoot keys) => Volatile.Read(ref _supersededAt) is { IsEmpty: false } lost && lost.Values.Min() <= keys.FinishedCompactRevision;
+
+    /// <summary>Forgets the records that a saved state no longer has.</summary>
+    public void Saved(MvccRoot keys) => ImmutableInterlocked.Update(
+        ref _supersededAt, lost => lost.RemoveRange(lost.Where(value => value.Value <= keys.FinishedCompactRevision).Select(static value => value.Key)));
+
+    /// <summary>Handles a failed read of a version's value.</summary>
+    /// <param name="version">The version.</param>
+    /// <param name="path">Its segment.</param>
+    /// <param name="failure">The failure.</param>
+    /// <returns>The exception for the reader; null if the member has to stop.</returns>
+    public LostValueException? Accept(KeyVersion version, string path, IOException failure)
+    {
+        var root = published.Current;
+        if (!IsSalvage && !IsAlone(self, root.Members))
+        {
+            return null;
+        }
+
+        if (IsSalvage || root.Kv.SupersededAt(version) is not { } supersededAt)
+        {
+            var stops = !IsSalvage && leadsIn(root.AppliedTerm);
+            return stops ? null : new LostValueException($"{NameOf(version)} cannot be read: {failure.Message}", path, failure);
+        }
+
+        var message = string.Create(
+            CultureInfo.InvariantCulture, $"{NameOf(version)} is lost; compact to revision {supersededAt} to remove it: {failure.Message}");
+        if (ImmutableInterlocked.TryAdd(ref _supersededAt, version.Revision, supersededAt) && supersededAt > root.Kv.CompactRevision)
+        {
+            report(message);
+        }
+
+        return new LostValueException(message, path, failure);
+    }
+
+    private List<long> Uncompacted()
+    {
+        var compacted = published.Current.Kv.CompactRevision;
+        return [.. Volatile.Read(ref _supersededAt).Values.Where(supersededAt => supersededAt > compacted)];
+    }
+}

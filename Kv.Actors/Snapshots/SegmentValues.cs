@@ -1,0 +1,44 @@
+using Kv.Actors.Model;
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.Snapshots;
+
+/// <summary>The values in a segment. After a failed read, <see cref="LostValues"/> decides whether the node stops.</summary>
+/// <param name="file">Stays open while any version refers to a value in it. The garbage collector closes it.</param>
+/// <param name="store">The member's segments.</param>
+internal sealed class SegmentValues(IDiskFile file, SegmentStore store) : ValueFile
+{
+    /// <inheritdoc/>
+    internal override string Path => file.Path;
+
+    /// <inheritdoc/>
+    internal override void Read(Span<byte> target, long offset, uint checksum) => CheckpointValues.ReadVerified(file, target, offset, checksum);
+
+    /// <inheritdoc/>
+    internal override void ReadValueOf(KeyVersion version, Span<byte> target, long offset)
+    {
+        try
+        {
+            Read(target, offset, version.Checksum);
+        }
+        catch (IOException failure)
+        {
+            var wasKnown = HasLost(version);
+            if (store.Lost?.Accept(version, Path, failure) is not { } lost)
+            {
+                store.Stop(Path, failure);
+                throw;
+            }
+
+            if (!wasKnown && HasLost(version))
+            {
+                store.ReportDamage(Path);                      // after that checkpoint, no replay of the log needs the value
+            }
+
+            throw lost;
+        }
+    }
+
+    /// <inheritdoc/>
+    internal override bool HasLost(KeyVersion version) => store.Lost?.Contains(version.Revision) == true;
+}

@@ -1,0 +1,137 @@
+using System.Threading.Channels;
+using Kv.Actors.Apply;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Node;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Tests.Apply;
+using Kv.Actors.Watch;
+using Kv.Persistence.Io;
+using Kv.Testing;
+using Kv.Testing.Processes;
+using Xunit;
+
+namespace Kv.Actors.Tests.Node;
+
+/// <summary>Tests a single member with a damaged value. Its key <c>k</c> is written at revisions 3 and 4, and only the log has the second write.</summary>
+public sealed class LostValueNodeTests : IDisposable
+{
+    private const string InFiles = "kv.store.value-memory-bytes = 0";
+    private readonly string _dataDir = Directory.CreateTempSubdirectory("kv-lost-").FullName;
+
+    public void Dispose() => Directory.Delete(_dataDir, recursive: true);
+
+    [Theory]
+    [InlineData("value-memory-bytes = 0, scrub-interval = 10ms")]
+    [InlineData("scrub-bytes-per-second = 0")]                 // the start reads all values
+    public async Task The_member_starts_and_saves_checkpoints_until_a_compaction_removes_the_value(string settings)
+    {
+        await WriteAsync(damagedKey: "k");
+        for (var start = 0; start < 2; start++)
+        {
+            await using var damaged = await KvNodeTests.StartAsync(_dataDir, $"kv.store {{ {settings} }}");
+            await Eventually.HoldsAsync(() => damaged.Metrics.LostValues.Value == 1);
+            await damaged.CheckpointAsync(CancellationToken.None);
+            Assert.Equal("new", TestRequests.Value(damaged.PublishedState.Current, "k"));
+            Assert.Equal((KvError.ValueLost, KvError.None), (ReadOld(damaged, "k"), ReadOld(damaged, "other")));
+        }
+
+        await using var node = await KvNodeTests.StartAsync(_dataDir, $"kv.store {{ {settings} }}");
+        await Eventually.HoldsAsync(() => node.Metrics.LostValues.Value == 1);
+        Assert.True((await node.ProposeAsync<CompactionResponse>(TestRequests.Compact(4, physical: true))).Ok);
+        Assert.Equal(0, node.Metrics.LostValues.Value);
+        await node.CheckpointAsync(CancellationToken.None);
+        var segments = node.Setup.Member.Checkpoints.Segments;
+        segments.Files.Verify(segments.Newest, readsAllValues: true);
+    }
+
+    /// <summary>The log has the write that supersedes the value, and a replay of such a write may need the value.</summary>
+    [Fact]
+    public async Task A_read_that_finds_the_damage_causes_a_checkpoint()
+    {
+        await WriteAsync(damagedKey: "k");
+        await using var node = await KvNodeTests.StartAsync(_dataDir, InFiles);
+        var applied = node.PublishedState.Current.AppliedIndex;
+        Assert.Equal(KvError.ValueLost, ReadOld(node, "k"));
+        await Eventually.HoldsAsync(() => node.Setup.Member.Checkpoints.Segments.SavedIndex >= applied);
+    }
+
+    [Fact]
+    public async Task A_transaction_that_reads_the_value_gets_an_error_and_keeps_its_writes()
+    {
+        await WriteAsync(damagedKey: "k");
+        await using var node = await KvNodeTests.StartAsync(_dataDir, InFiles);
+        var txn = TestRequests.Txn("later", "written");
+        txn.Txn.Success.Insert(0, new RequestOp { RequestRange = new RangeRequest { Key = TestRequests.Text("k"), Revision = 3 } });
+        Assert.Equal(KvError.ValueLost, (await node.ProposeAsync<TxnResponse>(txn)).Error);
+        Assert.Equal("written", TestRequests.Value(node.PublishedState.Current, "later"));
+        Assert.False(node.Ended.IsCompleted);
+    }
+
+    [Theory]
+    [InlineData(2, false, "Created, Events 2, Compacted 4")]
+    [InlineData(4, false, "Created, Events 4")]
+    [InlineData(4, true, "Created, Compacted 5")]
+    public async Task A_watcher_gets_the_events_before_the_value_and_is_cancelled(long start, bool prevKv, string expected)
+    {
+        await WriteAsync(damagedKey: "k");
+        await using var node = await KvNodeTests.StartAsync(_dataDir, InFiles);
+        Assert.Equal(KvError.ValueLost, ReadOld(node, "k"));
+        var responses = Channel.CreateUnbounded<string>();
+        var stream = await node.OpenWatchAsync(batch =>
+        {
+            Array.ForEach(batch.Responses, response => responses.Writer.TryWrite(Describe(response)));
+            return Task.CompletedTask;
+        });
+        await stream.CreateAsync(new WatchSpec { Range = KeyRange.All, StartRevision = start, PrevKv = prevKv });
+        foreach (var response in expected.Split(", "))
+        {
+            Assert.Equal(response, await responses.Reader.ReadAsync(TestContext.Current.CancellationToken));
+        }
+
+        static string Describe(Actors.Watch.WatchResponse response) => response.Kind switch
+        {
+            WatchResponseKind.Events => $"Events {string.Join(' ', Enumerable.Range(0, response.Count).Select(i => response[i].Batch.Revision))}",
+            WatchResponseKind.Compacted when response.CancelReason == WatchStreamCore.LostValueReason => $"Compacted {response.CompactRevision}",
+            _ => $"{response.Kind}",
+        };
+    }
+
+    [Fact]
+    public async Task A_damaged_current_value_of_a_small_store_stops_the_member_and_the_next_start_is_refused()
+    {
+        var segment = await WriteAsync(damagedKey: "other");
+        await using (var node = await KvNodeTests.OpenAsync(_dataDir))
+        {
+            var exit = await node.Ended.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken);
+            Assert.Contains(segment, exit.Reason, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(segment, (await Assert.ThrowsAsync<DamagedFileException>(() => KvNodeTests.OpenAsync(_dataDir))).File);
+    }
+
+    private static KvError ReadOld(KvNode node, string key)
+    {
+        var query = new RangeQuery(KeyRange.One(TestRequests.Text(key).ToByteArray())) { Revision = 3 };
+        return VerifiedRange.Read(node.PublishedState.Current.Kv, query, keysOnly: false).Error;
+    }
+
+    /// <returns>The damaged segment, which both checkpoints list.</returns>
+    private async Task<string> WriteAsync(string damagedKey)
+    {
+        await using (var node = await KvNodeTests.StartAsync(_dataDir))
+        {
+            await KvNodeTests.PutAsync(node, "other", "intact");
+            await KvNodeTests.PutAsync(node, "k", "old");
+            for (var lease = 1; lease <= 3; lease++)
+            {
+                await node.CheckpointAsync(CancellationToken.None);
+                await node.ProposeAsync<LeaseGrantResponse>(TestRequests.Grant(lease, 600));
+            }
+
+            await KvNodeTests.PutAsync(node, "k", "new");
+        }
+
+        return new DataFiles(_dataDir).DamageValue(damagedKey);
+    }
+}

@@ -1,0 +1,118 @@
+using Kv.Testing.Processes;
+using Xunit;
+
+namespace Kv.Interop;
+
+/// <summary>Tests a single real member that has lost a value of which there is no other copy.</summary>
+public sealed class LostValueTests : IDisposable
+{
+    private const string Lost = "the value of an old revision is damaged";
+    private readonly string _folder = Directory.CreateTempSubdirectory("kv-lost-").FullName;
+    private readonly string _withoutMemory;
+
+    public LostValueTests()
+    {
+        var hocon = Path.Combine(_folder, "lost.conf");
+        File.WriteAllText(hocon, "kv.store { value-memory-bytes = 0, scrub-interval = 100ms }");
+        _withoutMemory = $"--hocon={hocon}";
+    }
+
+    private string Saved => Path.Combine(_folder, "saved.db");
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [InteropFact("etcdctl")]
+    public async Task A_member_serves_with_a_damaged_old_revision_until_a_compaction_removes_it()
+    {
+        await using var member = await KvServer.StartAsync(_withoutMemory);
+        await WriteAsync(member);
+        new DataFiles(member.DataDir).DamageValue("k");
+        await member.LogHasAsync("is lost; compact to revision 4");
+        Assert.Contains("compact to revision 4", await CtlAsync(member, "endpoint", "status"), StringComparison.Ordinal);
+        await CtlAsync(member, "defrag");
+        await member.KillAsync();
+
+        await member.LaunchAsync();
+        Assert.Equal("k\nnew\nother\nintact\n", await CtlAsync(member, "get", "", "--prefix"));
+        Assert.Equal("other\nintact\n", await CtlAsync(member, "get", "other", "--rev=3"));
+        await FailsAsync(member, Lost, "get", "k", "--rev=3");
+        await FailsAsync(member, "compacted", "watch", "k", "--rev=1");
+        await FailsAsync(member, Lost, "member", "add", "second", "--peer-urls=http://127.0.0.1:1");
+        await FailsAsync(member, "compact to revision 4", "snapshot", "save", Saved);
+        await CtlAsync(member, "endpoint", "hashkv");
+
+        await CtlAsync(member, "compact", "4");
+        Assert.DoesNotContain("compact to", await CtlAsync(member, "endpoint", "status"), StringComparison.Ordinal);
+        await CtlAsync(member, "snapshot", "save", Saved);
+    }
+
+    [InteropFact("etcdctl", "etcd")]
+    public async Task A_salvaged_snapshot_names_the_lost_values_and_can_be_restored()
+    {
+        await using var member = await KvServer.StartAsync();
+        await WriteAsync(member);
+        await member.KillAsync();
+        new DataFiles(member.DataDir).DamageValue("k");
+        new DataFiles(member.DataDir).DamageValue("other");
+
+        var salvage = await SaveAsync(member);
+        Assert.True(salvage.ExitCode == 3, salvage.Output + salvage.Error);
+        Assert.Contains("lost: key \"other\", whose current value of revision 2", salvage.Output, StringComparison.Ordinal);
+        Assert.Contains("lost: revision 3 of key \"k\"", salvage.Output, StringComparison.Ordinal);
+
+        var (client, peer) = (member.Url, member.PeerUrl);
+        string[] identity = [$"--data-dir={_folder}/etcd", $"--initial-cluster=default={peer}", $"--initial-advertise-peer-urls={peer}"];
+        await CtlAsync(member, ["snapshot", "restore", Saved, .. identity]);
+        await using var etcd = BackgroundProcess.Start(
+            "etcd",
+            [.. identity, $"--listen-client-urls={client}", $"--advertise-client-urls={client}", $"--listen-peer-urls={peer}", "--election-timeout=500"],
+            static _ => { });
+        Assert.Equal("k\nnew\n", await CtlAsync(member, "--dial-timeout=60s", "--command-timeout=60s", "get", "", "--prefix"));
+        await FailsAsync(member, "compacted", "get", "k", "--rev=3");
+
+        await using var restored = await KvServer.StartAsync($"--restore-from={Saved}", "--restore-bump-revision=false");
+        Assert.Equal("k\nnew\n", await CtlAsync(restored, "get", "", "--prefix", "--rev=4"));
+        await FailsAsync(restored, "compacted", "get", "k", "--rev=3");
+    }
+
+    [InteropFact("etcdctl")]
+    public async Task A_salvage_ends_at_a_write_in_the_log_that_needs_a_lost_value()
+    {
+        await using var member = await KvServer.StartAsync();
+        await WriteAsync(member);
+        await CtlAsync(member, "put", "other", "--ignore-value");
+        await member.KillAsync();
+        new DataFiles(member.DataDir).DamageValue("other");
+
+        var salvage = await SaveAsync(member);
+        Assert.True(salvage.ExitCode == 3, salvage.Output + salvage.Error);
+        Assert.Contains("lost: key \"other\"", salvage.Output, StringComparison.Ordinal);
+        Assert.Contains("lost: the writes after revision 4", salvage.Output, StringComparison.Ordinal);
+    }
+
+    private Task<CommandResult> SaveAsync(KvServer member) =>
+        Command.RunAsync(KvServer.Host, [KvServer.Assembly(), $"--data-dir={member.DataDir}", $"--save-snapshot={Saved}"]);
+
+    /// <summary>Afterwards both checkpoints list the segment with revisions 2 and 3, and only the log has revision 4.</summary>
+    private static async Task WriteAsync(KvServer member)
+    {
+        await CtlAsync(member, "put", "other", "intact");
+        await CtlAsync(member, "put", "k", "old");
+        await CtlAsync(member, "defrag");
+        await CtlAsync(member, "lease", "grant", "600");
+        await CtlAsync(member, "defrag");
+        await CtlAsync(member, "put", "k", "new");
+    }
+
+    private static async Task FailsAsync(KvServer member, string error, params string[] arguments)
+    {
+        var result = await TryCtlAsync(member, arguments);
+        Assert.Contains(error, result.Error, StringComparison.Ordinal);
+        Assert.NotEqual(0, result.ExitCode);
+    }
+
+    private static async Task<string> CtlAsync(KvServer member, params string[] arguments) => (await TryCtlAsync(member, arguments)).Succeeded();
+
+    private static Task<CommandResult> TryCtlAsync(KvServer member, params string[] arguments) =>
+        Command.RunAsync("etcdctl", ["--endpoints", member.Endpoint, .. arguments], variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" });
+}
