@@ -36,7 +36,7 @@ internal sealed class SingleThreadExecutor : ExecutorService
         StartThread();
         if (maxTurn > TimeSpan.Zero)
         {
-            new Thread(() => WatchTurns(maxTurn)) { IsBackground = true, Name = "kv.turn-watchdog" }.Start();
+            new Thread(() => WatchTurns(maxTurn)) { IsBackground = true, Name = "kv-watchdog" }.Start();
         }
     }
 
