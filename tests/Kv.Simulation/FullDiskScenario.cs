@@ -5,7 +5,6 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
 using Kv.Persistence.Incremental;
-using Kv.Simulation.Checkers;
 using Kv.Simulation.Clients;
 using Kv.Simulation.Machines;
 
