@@ -43,7 +43,7 @@ internal sealed partial class StoreActor
     private bool TryApply(StoreCommand.Apply batch)
     {
         var applied = Apply(batch);
-        if (_spent < _setup.Limits.ApplyTurn)
+        if (applied == batch.Entries.Count && _spent < _setup.Limits.ApplyTurn)
         {
             return true;
         }

@@ -125,6 +125,9 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         _machine.IsObserved = !listeners.IsEmpty;
         var backup = _setup.Member.AppliedLog;
         var time = backup is null ? 0 : _setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+
+        // A salvage publishes each write, because the next one may need a lost value and stop the node.
+        var isSalvage = _setup.Member.Checkpoints.Segments.Lost is { IsSalvage: true };
         foreach (var entry in batch.Entries)
         {
             bytes += entry.Size;
@@ -141,7 +144,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
             else if (!entry.Data.IsEmpty)
             {
                 lap = ApplyRequest(entry, lap);
-                endsTurn = !_isRecovery && _spent + _setup.Shared.Clock.GetElapsedTime(started, lap) >= _setup.Limits.ApplyTurn;
+                endsTurn = isSalvage || (!_isRecovery && _spent + _setup.Shared.Clock.GetElapsedTime(started, lap) >= _setup.Limits.ApplyTurn);
             }
 
             backup?.Add(entry, _machine.Store.CurrentRevision, time);
