@@ -88,6 +88,7 @@ internal sealed class SingleThreadExecutor : ExecutorService
         var seenTurn = NoTurn;
         while (true)
         {
+            // A timer would depend on the thread pool, which may be busy just when the node thread is. This thread has no other work.
             Thread.Sleep(interval);
             lock (_gate)
             {
