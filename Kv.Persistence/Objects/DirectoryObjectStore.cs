@@ -35,7 +35,7 @@ internal sealed partial class DirectoryObjectStore : IObjectStore
     {
         Location = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
         _clock = clock;
-        _calls = new ObjectCalls(executor, clock, Timeout, static e => e.Message);
+        _calls = new ObjectCalls(executor, clock, Timeout);
     }
 
     /// <inheritdoc/>
@@ -70,6 +70,8 @@ internal sealed partial class DirectoryObjectStore : IObjectStore
 
     private static bool IsMissing(IOException e) => e is FileNotFoundException or DirectoryNotFoundException || e.HResult == NoEntry;
 
+    private static bool IsUnreachable(Exception e) => e is IOException && DiskErrors.Here.IsUnreachable(e.HResult);
+
     /// <summary>The folders above an object, from the top: <c>a</c> and <c>a/b</c> for <c>a/b/c</c>.</summary>
     private static IEnumerable<string> FoldersOf(string name) => Enumerable.Range(0, name.Length).Where(at => name[at] == '/').Select(at => name[..at]);
 
@@ -85,13 +87,27 @@ internal sealed partial class DirectoryObjectStore : IObjectStore
             CheckRoot();
             return Task.FromResult(result);
         },
+        static failure => IsUnreachable(failure) ? ObjectFailure.Unavailable(failure.Message) : ObjectFailure.Permanent(failure.Message),
         cancel);
 
     private void CheckRoot()
     {
-        if (!Directory.Exists(Location))
+        if (!RootExists())
         {
             throw new DirectoryNotFoundException($"the directory {Location} does not exist or is not accessible; create it, or mount its volume");
+        }
+    }
+
+    /// <summary>Throws if a network file system cannot tell, which <see cref="Directory.Exists"/> would report as a missing directory.</summary>
+    private bool RootExists()
+    {
+        try
+        {
+            return File.GetAttributes(Location).HasFlag(FileAttributes.Directory);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException && !IsUnreachable(e))
+        {
+            return false;
         }
     }
 

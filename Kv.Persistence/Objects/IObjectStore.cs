@@ -3,13 +3,17 @@ namespace Kv.Persistence.Objects;
 /// <summary>An object in a listing.</summary>
 /// <param name="Name">Its full name in the store.</param>
 /// <param name="Bytes">Its size.</param>
-internal readonly record struct ObjectEntry(string Name, long Bytes);
+internal readonly record struct ObjectEntry(string Name, long Bytes)
+{
+    /// <summary>Whether it is in a storage class that cannot be read directly. A temporary copy that the operator has requested may be readable.</summary>
+    public bool IsArchived { get; init; }
+}
 
 /// <summary>Named, immutable objects below a prefix of a bucket, or in a directory. Thread-safe.</summary>
 /// <remarks>
 /// A name consists of lower-case letters, digits, <c>-</c> and <c>.</c>, with <c>/</c> between its parts. Objects are small enough to be held in memory, so
 /// each is written by one request. Every failure, including a timeout, is an <see cref="IOException"/> whose message names the location and the cause, and
-/// no secret. No call blocks its caller's thread.
+/// no secret. A failure that may end by itself is a <see cref="StoreUnavailableException"/>. No call blocks its caller's thread.
 /// </remarks>
 internal interface IObjectStore : IDisposable
 {
@@ -21,6 +25,7 @@ internal interface IObjectStore : IDisposable
     Task PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancel);
 
     /// <summary>Reads an object; null if it does not exist.</summary>
+    /// <exception cref="ArchivedObjectException">It is archived.</exception>
     Task<byte[]?> GetAsync(string name, CancellationToken cancel);
 
     /// <summary>Lists all objects below a folder, at any depth, in ordinal order of their names. The cost follows the size of the result.</summary>

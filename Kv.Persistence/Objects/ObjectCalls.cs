@@ -9,9 +9,8 @@ namespace Kv.Persistence.Objects;
 /// more than <see cref="MaxThreads"/> threads.
 /// </remarks>
 /// <param name="timeout">The longest time between two reports of progress.</param>
-/// <param name="describe">Returns the cause of a failure, for the message.</param>
 #pragma warning disable CA1001 // Abandoned calls release the semaphore at any later time, and it has no handle to close.
-internal sealed class ObjectCalls(BackgroundExecutor executor, TimeProvider clock, TimeSpan timeout, Func<Exception, string> describe)
+internal sealed class ObjectCalls(BackgroundExecutor executor, TimeProvider clock, TimeSpan timeout)
 #pragma warning restore CA1001
 {
     /// <summary>The most calls that block a thread at the same time. Further calls wait without one.</summary>
@@ -21,8 +20,9 @@ internal sealed class ObjectCalls(BackgroundExecutor executor, TimeProvider cloc
 
     /// <summary>Runs a call, which may block until its first <c>await</c>.</summary>
     /// <param name="action">Completes "cannot …" in the message of a failure: a verb and the location.</param>
-    /// <exception cref="IOException">The call failed or timed out.</exception>
-    public async Task<T> RunAsync<T>(string action, Func<ObjectCall, Task<T>> work, CancellationToken cancel)
+    /// <param name="describe">Classifies a failure other than a timeout.</param>
+    /// <exception cref="IOException">The call failed. After a timeout, it is a <see cref="StoreUnavailableException"/>.</exception>
+    public async Task<T> RunAsync<T>(string action, Func<ObjectCall, Task<T>> work, Func<Exception, ObjectFailure> describe, CancellationToken cancel)
     {
         using var stalled = new CancellationTokenSource(timeout, clock);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, stalled.Token);
@@ -36,10 +36,10 @@ internal sealed class ObjectCalls(BackgroundExecutor executor, TimeProvider cloc
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             cancel.ThrowIfCancellationRequested();
-            var cause = stalled.IsCancellationRequested
-                ? string.Create(CultureInfo.InvariantCulture, $"timed out after {timeout.TotalSeconds} s without progress")
+            var failure = stalled.IsCancellationRequested
+                ? ObjectFailure.Unavailable(string.Create(CultureInfo.InvariantCulture, $"timed out after {timeout.TotalSeconds} s without progress"))
                 : describe(e);
-            throw new IOException($"cannot {action}: {cause}", e);
+            throw failure.ToException(action, e);
         }
         finally
         {

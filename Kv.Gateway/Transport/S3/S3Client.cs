@@ -1,11 +1,9 @@
-using System.Diagnostics.CodeAnalysis;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.Runtime.Internal;
 using Amazon.Runtime.Internal.Util;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Amazon.SecurityToken;
 
 namespace Kv.Gateway.S3;
 
@@ -15,15 +13,10 @@ internal sealed class S3Client : AmazonS3Client
     /// <summary>The region that S3-compatible servers accept unless they are configured otherwise.</summary>
     private const string DefaultRegion = "us-east-1";
 
-    private S3Client(AmazonS3Config config)
-        : base(config)
-    {
-    }
+    private readonly ReloadingCredentials? _reloading;
 
     private S3Client(AWSCredentials credentials, AmazonS3Config config)
-        : base(credentials, config)
-    {
-    }
+        : base(credentials, config) => _reloading = credentials as ReloadingCredentials;
 
     /// <summary>Whether no custom endpoint is set.</summary>
     public bool IsAmazon => string.IsNullOrEmpty(Config.ServiceURL);
@@ -51,37 +44,26 @@ internal sealed class S3Client : AmazonS3Client
         // This SDK, unlike the AWS CLI, does not read AWS_DEFAULT_REGION.
         var region = FallbackRegionFactory.GetRegionEndpoint(includeInstanceMetadata: false)
             ?? (Environment.GetEnvironmentVariable("AWS_DEFAULT_REGION") is { Length: > 0 } name ? RegionEndpoint.GetBySystemName(name) : null);
+        var usesPathStyle = AwsProfile.Read().UsesPathStyle(Environment.GetEnvironmentVariable(AwsProfile.AddressingVariable));
         if ((account?.Url ?? config.ServiceURL) is { Length: > 0 } url)
         {
             config.ServiceURL = url;                           // the setter also keeps the SDK from asking the instance metadata for a region
-            config.ForcePathStyle = true;
+            config.ForcePathStyle = usesPathStyle ?? true;
             config.AuthenticationRegion = region?.SystemName ?? DefaultRegion;
         }
         else
         {
+            config.ForcePathStyle = usesPathStyle ?? false;
             config.RegionEndpoint = region
                 ?? FallbackRegionFactory.GetRegionEndpoint()
                 ?? throw new IOException("no region is configured: set AWS_REGION, or AWS_ENDPOINT_URL for an S3-compatible server");
         }
 
-        return account is null ? new S3Client(config) : new S3Client(new BasicAWSCredentials(account.AccessKey, account.SecretKey), config);
+        return new S3Client(account is null ? new ReloadingCredentials() : new BasicAWSCredentials(account.AccessKey, account.SecretKey), config);
     }
 
-    /// <summary>Finds or renews the credentials, which the SDK then caches. Otherwise it would do so in a request, and could block a pool thread.</summary>
-    /// <remarks>To assume a role, the SDK creates the STS client by reflection. The attributes keep that client in the native build.</remarks>
-    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceClient))]
-    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceConfig))]
-    public void LoadCredentials()
-    {
-        try
-        {
-            ((AWSCredentials)Config.IdentityResolverConfiguration.GetIdentityResolver<AWSCredentials>().ResolveIdentity(Config)).GetCredentials();
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            throw new IOException(S3Errors.DescribeCredentials(e));
-        }
-    }
+    /// <summary>Finds or renews the credentials of the environment, unless the client has an account. May block.</summary>
+    public void LoadCredentials() => _reloading?.Load();
 
     /// <inheritdoc/>
     protected override void CustomizeRuntimePipeline(RuntimePipeline pipeline)

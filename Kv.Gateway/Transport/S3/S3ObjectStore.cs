@@ -1,5 +1,3 @@
-using System.Net;
-using System.Security.Cryptography;
 using Amazon.S3;
 using Amazon.S3.Model;
 using Kv.Persistence.Objects;
@@ -20,11 +18,13 @@ internal sealed class S3ObjectStore : IObjectStore
     /// <summary>The longest time without progress.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    private const int MaxKeysPerDelete = 1000;                 // S3's limit
+    private const string MayPut = "s3:PutObject", MayGet = "s3:GetObject", MayList = "s3:ListBucket", MayDelete = "s3:DeleteObject";
 
     private readonly S3Location _location;
     private readonly S3Account? _account;
     private readonly ObjectCalls _calls;
+    private readonly S3Uploader _uploader;
+    private readonly S3Deleter _deleter;
     private readonly Lock _gate = new();
     private S3Client? _client;
     private bool _isDisposed;
@@ -33,9 +33,12 @@ internal sealed class S3ObjectStore : IObjectStore
     /// <param name="account">Replaces the endpoint and credentials of the environment, which tests in one process cannot vary.</param>
     public S3ObjectStore(S3Location location, BackgroundExecutor executor, TimeProvider clock, S3Account? account = null)
     {
-        (_location, _account) = (location, account);
+        _location = location;
+        _account = account;
         Location = location.ToString();
-        _calls = new ObjectCalls(executor, clock, Timeout, e => S3Errors.Describe(e, location.Bucket, _client?.Endpoint));
+        _calls = new ObjectCalls(executor, clock, Timeout);
+        _uploader = new S3Uploader(location.Bucket);
+        _deleter = new S3Deleter(location.Bucket);
     }
 
     /// <inheritdoc/>
@@ -43,22 +46,22 @@ internal sealed class S3ObjectStore : IObjectStore
 
     /// <inheritdoc/>
     public Task PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancel) =>
-        _calls.RunAsync($"write {Location}/{name}", call => PutAsync(KeyOf(name), content, call), cancel);
+        RunAsync($"write {Location}/{name}", MayPut, call => _uploader.PutAsync(Connect(), KeyOf(name), content, call), cancel);
 
     /// <inheritdoc/>
     public Task<byte[]?> GetAsync(string name, CancellationToken cancel) =>
-        _calls.RunAsync($"read {Location}/{name}", call => GetAsync(KeyOf(name), call), cancel);
+        RunAsync($"read {Location}/{name}", MayGet, call => GetAsync(KeyOf(name), call), cancel);
 
     /// <inheritdoc/>
     public Task<IReadOnlyList<ObjectEntry>> ListAsync(string folder, string after, CancellationToken cancel) =>
-        _calls.RunAsync($"list {Location}/{folder}", call => ListAsync(ObjectNames.CheckedFolder(folder), after, call), cancel);
+        RunAsync($"list {Location}/{folder}", MayList, call => ListAsync(ObjectNames.CheckedFolder(folder), after, call), cancel);
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<string>> ListFoldersAsync(CancellationToken cancel) => _calls.RunAsync($"list {Location}", ListFoldersAsync, cancel);
+    public Task<IReadOnlyList<string>> ListFoldersAsync(CancellationToken cancel) => RunAsync($"list {Location}", MayList, ListFoldersAsync, cancel);
 
     /// <inheritdoc/>
     public Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancel) =>
-        _calls.RunAsync($"delete from {Location}", call => DeleteAsync([.. names.Select(KeyOf)], call), cancel);
+        RunAsync($"delete from {Location}", MayDelete, call => _deleter.DeleteAsync(Connect(), [.. names.Select(KeyOf)], call), cancel);
 
     /// <summary>Closes the connections. Running calls fail.</summary>
     public void Dispose()
@@ -69,6 +72,13 @@ internal sealed class S3ObjectStore : IObjectStore
             _client?.Dispose();
         }
     }
+
+    /// <summary>GLACIER_IR and Google's ARCHIVE can be read. The archive tiers of INTELLIGENT_TIERING cannot, but no listing shows them.</summary>
+    private static bool IsArchive(S3StorageClass? storageClass) =>
+        storageClass?.Value?.ToUpperInvariant() is "GLACIER" or "DEEP_ARCHIVE" or "COLDARCHIVE" or "DEEPCOLDARCHIVE";
+
+    private Task<T> RunAsync<T>(string action, string permission, Func<ObjectCall, Task<T>> work, CancellationToken cancel) =>
+        _calls.RunAsync(action, work, failure => S3Errors.Describe(failure, new S3Target(_client?.Endpoint, _location.Bucket, permission)), cancel);
 
     private string KeyOf(string name) => _location.Prefix + ObjectNames.Checked(name);
 
@@ -93,38 +103,8 @@ internal sealed class S3ObjectStore : IObjectStore
         }
 
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed), this);
-        if (_account is null)
-        {
-            client.LoadCredentials();
-        }
-
+        client.LoadCredentials();
         return client;
-    }
-
-    private async Task<bool> PutAsync(string key, ReadOnlyMemory<byte> content, ObjectCall call)
-    {
-        var client = Connect();
-        using var body = new UploadStream(content, call);
-        var request = new PutObjectRequest
-        {
-            BucketName = _location.Bucket,
-            Key = key,
-            InputStream = body,
-            AutoCloseStream = false,
-            ContentType = "application/octet-stream",
-            UseChunkEncoding = false,                          // many S3-compatible servers lack it, and it copies the body
-        };
-
-        // The only pass over the content. The signature covers this hash, and the server checks it.
-        var hash = SHA256.HashData(content.Span);
-        request.Headers["x-amz-content-sha256"] = Convert.ToHexStringLower(hash);
-        if (client.IsAmazon)
-        {
-            request.ChecksumSHA256 = Convert.ToBase64String(hash);         // buckets with Object Lock require a checksum header
-        }
-
-        var response = await client.PutObjectAsync(request, call.Abandoned).ConfigureAwait(false);
-        return !string.IsNullOrEmpty(response.ETag) ? true : throw new IOException("the response has no ETag, so this is not an S3 server");
     }
 
     private async Task<byte[]?> GetAsync(string key, ObjectCall call)
@@ -161,7 +141,7 @@ internal sealed class S3ObjectStore : IObjectStore
         // Some servers list folder by folder, or ignore the prefix if the start is outside it.
         await ReadPagesAsync(request, page => found.AddRange((page.S3Objects ?? [])
             .Where(listed => listed.Key?.StartsWith(request.Prefix, StringComparison.Ordinal) == true)
-            .Select(listed => new ObjectEntry(NameOf(listed.Key), listed.Size ?? 0))
+            .Select(listed => new ObjectEntry(NameOf(listed.Key), listed.Size ?? 0) { IsArchived = IsArchive(listed.StorageClass) })
             .Where(entry => ObjectNames.IsValid(entry.Name) && string.CompareOrdinal(entry.Name, after) > 0)), call).ConfigureAwait(false);
         found.Sort(static (a, b) => string.CompareOrdinal(a.Name, b.Name));
         return found;
@@ -193,54 +173,6 @@ internal sealed class S3ObjectStore : IObjectStore
             request.ContinuationToken = !string.IsNullOrEmpty(page.NextContinuationToken) && page.NextContinuationToken != request.ContinuationToken
                 ? page.NextContinuationToken
                 : throw new IOException("the listing is incomplete and has no new continuation token; the server must support ListObjectsV2");
-        }
-    }
-
-    private async Task<bool> DeleteAsync(List<string> keys, ObjectCall call)
-    {
-        var client = Connect();
-        foreach (var batch in keys.Chunk(MaxKeysPerDelete))
-        {
-            call.Continue();
-            var request = new DeleteObjectsRequest
-            {
-                BucketName = _location.Bucket,
-                Objects = [.. batch.Select(static key => new KeyVersion { Key = key })],
-                Quiet = true,
-            };
-            try
-            {
-                await client.DeleteObjectsAsync(request, call.Abandoned).ConfigureAwait(false);
-            }
-            catch (DeleteObjectsException e)
-            {
-                if (e.Response.DeleteErrors.FindAll(static error => error.Code != "NoSuchKey") is [var first, ..] refused)
-                {
-                    throw new IOException($"{refused.Count} of {batch.Length} objects remain, such as {NameOf(first.Key)} ({first.Code}: {first.Message})");
-                }
-            }
-            catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.NotImplemented)
-            {
-                await DeleteSinglyAsync(client, batch, call).ConfigureAwait(false);
-            }
-        }
-
-        return true;
-    }
-
-    private async Task DeleteSinglyAsync(S3Client client, string[] keys, ObjectCall call)
-    {
-        foreach (var key in keys)
-        {
-            call.Continue();
-            try
-            {
-                await client.DeleteObjectAsync(_location.Bucket, key, call.Abandoned).ConfigureAwait(false);
-            }
-            catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
-            {
-                continue;                                      // Amazon reports success for a missing object, but not every server does
-            }
         }
     }
 }

@@ -128,6 +128,19 @@ public sealed class DirectoryObjectStoreTests : ObjectStoreSpec, IDisposable
         Assert.Empty(Directory.GetFileSystemEntries(_root));
     }
 
+    [Theory]
+    [InlineData(116, 70, typeof(StoreUnavailableException))]   // ESTALE
+    [InlineData(110, 60, typeof(StoreUnavailableException))]   // ETIMEDOUT
+    [InlineData(30, 30, typeof(IOException))]                  // EROFS
+    public async Task Only_the_errors_of_a_network_file_system_are_outages(int errorOnLinux, int errorOnBsd, Type expected)
+    {
+        using var store = Open(_root);
+        using var content = new HangingMemory();
+        content.Release.SetException(new IOException("failed", OperatingSystem.IsLinux() ? errorOnLinux : errorOnBsd));
+
+        await Assert.ThrowsAsync(expected, () => store.PutAsync("a/x", content.Content, Cancel));
+    }
+
     private protected override Task<IObjectStore> OpenAsync() => Task.FromResult<IObjectStore>(Open(_root));
 
     private protected override Task<IObjectStore> OpenMissingAsync() => Task.FromResult<IObjectStore>(Open($"{_root}/unmounted"));
@@ -155,7 +168,7 @@ public sealed class DirectoryObjectStoreTests : ObjectStoreSpec, IDisposable
         }
     }
 
-    /// <summary>Blocks the thread that reads it, as a hung file system would.</summary>
+    /// <summary>Blocks the thread that reads it, as a hung file system would, and then fails if <see cref="Release"/> does.</summary>
     private sealed class HangingMemory : MemoryManager<byte>
     {
         public TaskCompletionSource IsRead { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -167,7 +180,7 @@ public sealed class DirectoryObjectStoreTests : ObjectStoreSpec, IDisposable
         public override Span<byte> GetSpan()
         {
             IsRead.TrySetResult();
-            Release.Task.Wait();
+            Release.Task.GetAwaiter().GetResult();
             return new byte[1];
         }
 

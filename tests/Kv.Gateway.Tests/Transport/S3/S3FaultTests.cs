@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Kv.Gateway.S3;
+using Kv.Persistence.Objects;
 using Kv.Persistence.Threading;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -38,7 +39,7 @@ public sealed class S3FaultTests : IDisposable
     [Theory]
     [InlineData(403, "QuotaExceeded", "the bucket bucket is full")]
     [InlineData(507, "XMinioStorageFull", "the bucket bucket is full")]
-    [InlineData(403, "AccessDenied", "denies access")]
+    [InlineData(403, "AccessDenied", "does not permit s3:PutObject")]
     [InlineData(400, "AuthorizationHeaderMalformed", "set AWS_REGION")]
     [InlineData(404, "", "answered with an error (HTTP 404")]
     [InlineData(200, "", "not an S3 server")]
@@ -57,7 +58,7 @@ public sealed class S3FaultTests : IDisposable
         var endpoint = _listener.LocalEndpoint;
         _listener.Stop();
 
-        await FailureAsync(_store.ListFoldersAsync(Cancel), $"http://{endpoint} is unreachable");
+        await FailureAsync<StoreUnavailableException>(_store.ListFoldersAsync(Cancel), $"http://{endpoint} is unreachable");
     }
 
     [Theory]
@@ -78,7 +79,7 @@ public sealed class S3FaultTests : IDisposable
             await Task.Yield();
         }
 
-        await FailureAsync(call, "timed out after 30 s");
+        await FailureAsync<StoreUnavailableException>(call, "timed out after 30 s");
         await connection.Closed.WaitAsync(PatientTestKit.Patience, Cancel);
     }
 
@@ -102,11 +103,22 @@ public sealed class S3FaultTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Content-Length: 100\r\n\r\nabc", "truncated")]
-    [InlineData("Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n", "truncated")]
+    [InlineData("")]
+    [InlineData("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nabc")]
+    [InlineData("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n")]
+    public async Task A_truncated_response_is_an_outage(string response)
+    {
+        var get = _store.GetAsync("a/x", Cancel);
+
+        await ServeAsync(get, _ => response);
+
+        await FailureAsync<StoreUnavailableException>(get, "truncated");
+    }
+
+    [Theory]
     [InlineData("Connection: close\r\n\r\nabc", "may be truncated")]
     [InlineData("Content-Length: 5000000000\r\n\r\nabc", "exceeds the limit")]
-    public async Task An_incomplete_object_is_an_error(string response, string expected)
+    public async Task An_object_without_a_usable_length_is_an_error(string response, string expected)
     {
         var get = _store.GetAsync("a/x", Cancel);
 
@@ -166,26 +178,27 @@ public sealed class S3FaultTests : IDisposable
             </DeleteResult>
             """)));
 
-        await FailureAsync(delete, "1 of 3 objects remain, such as a/y (AccessDenied: Locked)");
+        await FailureAsync(delete, "objects not deleted: 1, such as p/a/y (AccessDenied: Locked)");
         Assert.Contains("Content-MD5: ", request, StringComparison.Ordinal);
         Assert.DoesNotMatch("(?i)checksum", request);
     }
 
     [Fact]
-    public async Task Objects_are_deleted_singly_if_the_server_has_no_batch_delete()
+    public async Task An_internal_error_for_one_object_of_a_delete_is_an_outage()
     {
-        var delete = _store.DeleteAsync(["a/x", "a/y"], Cancel);
+        var delete = _store.DeleteAsync(["a/x"], Cancel);
 
-        var requests = await AnswerAsync(
-            delete, static request => request.StartsWith("POST", StringComparison.Ordinal) ? (501, "<Error><Code>NotImplemented</Code></Error>") : (204, ""));
+        await AnswerAsync(delete, static _ => (200, "<DeleteResult><Error><Key>p/a/x</Key><Code>InternalError</Code></Error></DeleteResult>"));
 
-        await delete;
-        Assert.Equal(["DELETE /bucket/p/a/x", "DELETE /bucket/p/a/y"], requests.TakeLast(2).Select(static request => request.Split(" HTTP")[0]));
+        await FailureAsync<StoreUnavailableException>(delete, "InternalError");
     }
 
-    private static async Task<string> FailureAsync(Task call, string expected)
+    private static Task<string> FailureAsync(Task call, string expected) => FailureAsync<IOException>(call, expected);
+
+    private static async Task<string> FailureAsync<T>(Task call, string expected)
+        where T : IOException
     {
-        var message = (await Assert.ThrowsAsync<IOException>(() => call)).Message;
+        var message = (await Assert.ThrowsAsync<T>(() => call)).Message;
         Assert.True(message.Contains(expected, StringComparison.Ordinal), message);
         return message;
     }

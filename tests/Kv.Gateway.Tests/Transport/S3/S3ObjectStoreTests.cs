@@ -67,7 +67,7 @@ public sealed class S3ObjectStoreTests(S3ObjectStoreTests.SharedServer shared) :
         try
         {
             server.Refuse();
-            await Assert.ThrowsAsync<IOException>(() => PutAsync(store, "a/y"));
+            await Assert.ThrowsAsync<StoreUnavailableException>(() => PutAsync(store, "a/y"));
             server.Resume();
 
             server.Hang();
