@@ -129,59 +129,11 @@ internal sealed class ClusterEndpoints
         json.WriteEndObject();
         if (!user.IsAnonymous)
         {
-            WriteBackup(json, members, user.IsAdmin);
-            WriteContinuousBackup(json, members, user.IsAdmin);
+            BackupOverview.WriteScheduled(json, members, user.IsAdmin);
+            BackupOverview.WriteContinuous(json, members, user.IsAdmin);
             WriteAkka(json, members);
         }
     }
-
-    /// <summary>Writes the newest backup known to any member, and the error if a member fails to write a newer one.</summary>
-    /// <remarks>Only administrators get the file's name and the error's text, which names the directory.</remarks>
-    private static void WriteBackup(Utf8JsonWriter json, MemberReport[] members, bool isAdmin)
-    {
-        var known = members.Where(static member => member.Figures?.Backup is not null)
-            .Select(static member => (member.Member.Id, member.Figures!.Backup)).ToList();
-        if (known.Count == 0)
-        {
-            json.WriteNull("backup");
-            return;
-        }
-
-        var (id, newest) = known.MaxBy(static one => one.Backup.HasAtMs ? one.Backup.AtMs : 0);
-        var failed = known.Find(static one => one.Backup.Error.Length > 0);
-        json.WriteStartObject("backup");
-        json.WriteNumber("at", newest.HasAtMs ? newest.AtMs : (long?)null);
-        json.WriteString("member", (failed.Backup is null ? id : failed.Id).ToString());
-        json.WriteString("file", isAdmin && newest.Name.Length > 0 ? newest.Name : null);
-        json.WriteNumber("bytes", newest.HasBytes ? newest.Bytes : (long?)null);
-        json.WriteString("error", failed.Backup is null ? null : CauseFor(isAdmin, failed.Backup.Error));
-        json.WriteEndObject();
-    }
-
-    /// <summary>Writes the continuous backup as the member sees it that knows its newest write, and the error if any member cannot use it.</summary>
-    /// <remarks>The lag of a member that cannot list the backup grows although the others upload. Only administrators get the location and the cause.</remarks>
-    private static void WriteContinuousBackup(Utf8JsonWriter json, MemberReport[] members, bool isAdmin)
-    {
-        var known = members.Where(static member => member.Figures?.ContinuousBackup is not null)
-            .Select(static member => (member.Member.Id, Backup: member.Figures!.ContinuousBackup)).ToList();
-        if (known.Count == 0)
-        {
-            json.WriteNull("continuousBackup");
-            return;
-        }
-
-        var (id, newest) = known.MaxBy(static one => (one.Backup.Index, one.Backup.LagMs));
-        var failed = known.Find(static one => one.Backup.Error.Length > 0);
-        json.WriteStartObject("continuousBackup");
-        json.WriteNumber("at", newest.HasAtMs ? newest.AtMs : (long?)null);
-        json.WriteNumber("lagMs", newest.LagMs);
-        json.WriteString("member", (failed.Backup is null ? id : failed.Id).ToString());
-        json.WriteString("location", isAdmin ? newest.Location : null);
-        json.WriteString("error", failed.Backup is null ? null : CauseFor(isAdmin, failed.Backup.Error));
-        json.WriteEndObject();
-    }
-
-    private static string CauseFor(bool isAdmin, string error) => isAdmin ? error : "Log in as root to see the cause.";
 
     private static void WriteAkka(Utf8JsonWriter json, MemberReport[] members)
     {

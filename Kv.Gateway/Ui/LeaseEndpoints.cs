@@ -25,7 +25,6 @@ internal sealed class LeaseEndpoints(UiSetup setup, MemberReports reports, UiSca
     /// <summary>Frees the index if it is no longer used.</summary>
     public void DropIfIdle() => _index.DropIfIdle();
 
-    /// <summary>Lists leases.</summary>
     public async Task LeasesAsync(HttpContext http)
     {
         var query = ListQuery.Read(new UiQuery(http.Request.Query));

@@ -4,7 +4,6 @@ using Kv.Actors.Mvcc;
 namespace Kv.Gateway.Ui;
 
 /// <summary>A key in the queue of a lock.</summary>
-/// <param name="Key">The key.</param>
 /// <param name="Holds">Whether it holds the lock.</param>
 internal sealed record QueuedKey(KeyVersion Key, bool Holds)
 {

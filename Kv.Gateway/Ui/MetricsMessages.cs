@@ -13,7 +13,20 @@ internal static class MetricsMessages
 {
     public static ContinuousBackupFigures Of(ContinuousBackupStatus backup)
     {
-        var figures = new ContinuousBackupFigures { LagMs = (long)backup.Lag.TotalMilliseconds, Location = backup.Location, Error = backup.Error ?? "" };
+        var figures = new ContinuousBackupFigures
+        {
+            LagMs = (long)backup.Lag.TotalMilliseconds,
+            Location = backup.Location,
+            Error = backup.Error ?? "",
+            Check = backup.Check,
+            NotDeleted = backup.NotDeleted ?? "",
+            Disagreements = { backup.Disagreements },
+        };
+        if (backup.Verified is { Position: var verified })
+        {
+            figures.Verified = new VerifiedFigures { AtMs = verified.Time, Revision = verified.Revision, AgeMs = (long)backup.VerifiedAge.TotalMilliseconds };
+        }
+
         if (backup.Newest is { } newest)
         {
             (figures.AtMs, figures.Index) = (newest.Time, newest.Index);
@@ -24,7 +37,12 @@ internal static class MetricsMessages
 
     public static BackupFigures Of(BackupStatus backup)
     {
-        var figures = new BackupFigures { Name = backup.Name ?? "", Error = backup.Error ?? "" };
+        var figures = new BackupFigures { Name = backup.Name ?? "", Error = backup.Error ?? "", NotDeleted = backup.NotDeleted ?? "" };
+        if (backup.Revision is { } revision)
+        {
+            figures.Revision = revision;
+        }
+
         if (backup.At is { } at)
         {
             figures.AtMs = at.ToUnixTimeMilliseconds();

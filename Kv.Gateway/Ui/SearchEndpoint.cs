@@ -9,7 +9,6 @@ internal sealed class SearchEndpoint(UiSetup setup)
 {
     private readonly UiScans _scans = new(setup.Clock, "too many searches are running: try again");
 
-    /// <summary>Searches.</summary>
     public async Task SearchAsync(HttpContext http)
     {
         var query = new UiQuery(http.Request.Query);

@@ -113,7 +113,6 @@ internal static class UiResponse
         }
     }
 
-    /// <summary>Writes an array of strings.</summary>
     public static void WriteStrings(this Utf8JsonWriter json, string name, IEnumerable<string> texts)
     {
         json.WriteStartArray(name);

@@ -21,7 +21,6 @@ internal sealed record UiSetup
     /// <summary>Load by client and method, from a sample of the calls.</summary>
     public required CallSamples Samples { get; init; }
 
-    /// <summary>The open watch streams.</summary>
     public required OpenWatches Watches { get; init; }
 
     /// <summary>Returns the number of calls of a method so far, by its path.</summary>
@@ -45,6 +44,5 @@ internal sealed record UiSetup
     /// <summary><c>--host-whitelist</c>.</summary>
     public required IReadOnlyList<string> HostWhitelist { get; init; }
 
-    /// <summary>The clock.</summary>
     public required TimeProvider Clock { get; init; }
 }

@@ -11,7 +11,6 @@ internal static class UsageJson
     /// <summary>Maximum entries in each list.</summary>
     private const int MaxEntries = 20;
 
-    /// <summary>Writes the lists.</summary>
     public static void Write(Utf8JsonWriter json, IReadOnlyList<PrefixLoad> prefixes, IReadOnlyList<(NodeId Member, UsageFigures Usage)> members)
     {
         WriteList(json, "prefixes", prefixes, static (json, prefix) =>

@@ -136,6 +136,33 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use the continuous backup"
           description: The web UI says why. The service keeps running, and another member uploads if it can.
+      - alert: KvContinuousBackupUnverified
+        expr: kvactors_continuous_backup_verified_age_seconds > 1800
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows no recent point of the continuous backup that was read back"
+          description: A restore may fail. The web UI and "kvactors backups LOCATION" show the newest verified point, and what is wrong.
+      - alert: KvContinuousBackupMembersDisagree
+        expr: kvactors_continuous_backup_disagreeing_members > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has another backup location or key than other members"
+          description: Parts of the backup may need a key that nobody has saved, or be elsewhere. The web UI and the log name the members.
+      - alert: KvContinuousBackupDamaged
+        expr: increase(kvactors_continuous_backup_repairs_total[30m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has replaced a missing, archived or altered object of the continuous backup"
+          description: Earlier points may be lost. The log names the object. Check the bucket's lifecycle rules.
+      - alert: KvBackupRetentionFailing
+        expr: kvactors_backup_retention_failing > 0 or kvactors_continuous_backup_retention_failing > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot delete expired backups"
+          description: They keep using space. The web UI and the log say why.
       - alert: KvContinuousBackupGap
         expr: increase(kvactors_continuous_backup_gaps_total[30m]) > 0
         labels: { severity: warning }

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Kv.Testing;
+using Kv.Testing.Network;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -209,6 +210,26 @@ public sealed partial class MetricsAlertTests : IDisposable
         Directory.Move($"{backup}.away", backup);
         await PutAsync(server.Url);
         await prometheus.FiredAsync("KvContinuousBackupGap", "KvContinuousBackupOfOtherHistory");
+    }
+
+    /// <summary>The bucket refuses deletes and then archives its objects. The second member has no backup.</summary>
+    [InteropFact("prometheus")]
+    public async Task Alerts_fire_when_the_continuous_backup_may_not_be_restorable()
+    {
+        await using var bucket = await FakeBucket.StartAsync();
+        var hocon = Path.Combine(_folder, "backup.conf");
+        await File.WriteAllTextAsync(hocon, "kv.backup.continuous { upload-interval = 100ms, retention = 1s }");
+        await using var members = new ProcessCluster(2, configure: member => member.Launcher = bucket.Launcher);
+        members[0].UseFlags($"--initial-cluster={members.InitialCluster}", $"--backup-to=s3://{FakeBucket.Name}", $"--hocon={hocon}");
+        bucket.Refuse = static request => request.Kind == BucketRequestKind.Get ? new BucketError(403, "AccessDenied") : null;
+        await members.StartAsync();
+        await using var prometheus = await StartPrometheusAsync([members[0].Endpoint]);
+        await prometheus.FiredAsync("KvContinuousBackupUnverified", "KvContinuousBackupMembersDisagree");
+
+        bucket.Refuse = static request => request.Kind == BucketRequestKind.DeleteMany ? new BucketError(403, "AccessDenied") : null;
+        await prometheus.FiredAsync("KvBackupRetentionFailing");
+        bucket.Objects.Keys.ToList().ForEach(bucket.Archive);
+        await prometheus.FiredAsync("KvContinuousBackupDamaged");
     }
 
     /// <summary>A real member would need minutes to reach this lag, so the series are given.</summary>

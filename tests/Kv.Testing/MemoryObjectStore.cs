@@ -13,6 +13,9 @@ internal sealed class MemoryObjectStore(ConcurrentDictionary<string, byte[]> obj
     /// <summary>Runs before each request takes effect, with its verb and the object's name. It may wait, or fail the request.</summary>
     public Func<string, string, CancellationToken, Task> Before { get; set; } = static (_, _, _) => Task.CompletedTask;
 
+    /// <summary>Tells whether the current content of an object is archived.</summary>
+    public Predicate<byte[]> IsArchived { get; set; } = static _ => false;
+
     /// <inheritdoc/>
     public string Location => Url;
 
@@ -27,7 +30,12 @@ internal sealed class MemoryObjectStore(ConcurrentDictionary<string, byte[]> obj
     public async Task<byte[]?> GetAsync(string name, CancellationToken cancel)
     {
         await Before("get", name, cancel).ConfigureAwait(false);
-        return objects.TryGetValue(name, out var content) ? [.. content] : null;
+        if (!objects.TryGetValue(name, out var content))
+        {
+            return null;
+        }
+
+        return IsArchived(content) ? throw new ArchivedObjectException($"{name} is archived") : [.. content];
     }
 
     /// <inheritdoc/>
@@ -37,7 +45,8 @@ internal sealed class MemoryObjectStore(ConcurrentDictionary<string, byte[]> obj
         return
         [
             .. objects.ToArray().Where(pair => pair.Key.StartsWith(folder, StringComparison.Ordinal) && string.CompareOrdinal(pair.Key, after) > 0)
-                .Select(static pair => new ObjectEntry(pair.Key, pair.Value.Length)).OrderBy(static entry => entry.Name, StringComparer.Ordinal),
+                .Select(pair => new ObjectEntry(pair.Key, pair.Value.Length) { IsArchived = IsArchived(pair.Value) })
+                .OrderBy(static entry => entry.Name, StringComparer.Ordinal),
         ];
     }
 

@@ -12,15 +12,17 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
     /// <summary>The log is uploaded ahead of time once this part of the buffer is in use.</summary>
     private const int EarlyPart = 8, TicksPerInterval = 8;
 
-    /// <summary>Upload intervals between two listings of an idle cluster, and before maintenance is tried again.</summary>
-    private const int IdleIntervals = 30, RetryIntervals = 2;
+    /// <summary>Upload intervals before maintenance is tried again.</summary>
+    private const int RetryIntervals = 2;
 
-    private static readonly TimeSpan _longestSurveyInterval = TimeSpan.FromMinutes(5);
+    /// <summary>The time between two reports to the other members while nothing changes.</summary>
+    private static readonly TimeSpan _reportInterval = PeerBackups.Lifetime / 6;
 
     private readonly BackupSource _source;
     private readonly LogUploader _uploader;
     private readonly TimelineMaintenance _maintenance;
-    private readonly Action<string?> _reportError;
+    private readonly BackupExchange _exchange;
+    private readonly Action<BackupFailures> _reportFailures;
     private readonly CancellationToken _stopping;
     private readonly TimeSpan _interval;
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -31,14 +33,21 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
     private IReadOnlyList<string> _unrelated = [];
     private string? _notDeleted, _error;
     private int _surveyFailures;
-    private bool _hasLeftGap;
+    private bool _hasLeftGap, _isSurveyUnfinished;
+    private (News News, MonotonicTime Time)? _reported;
 
     /// <summary>Creates the actor, which starts by itself.</summary>
-    /// <param name="reportError">Receives the reason why the backup fails, or null once it works.</param>
-    public ContinuousBackupActor(BackupSource source, LogUploader uploader, Action<string?> reportError, CancellationToken stopping)
+    /// <param name="reportFailures">Called after each job.</param>
+    public ContinuousBackupActor(
+        BackupSource source, LogUploader uploader, BackupExchange exchange, Action<BackupFailures> reportFailures, CancellationToken stopping)
     {
-        (_source, _uploader, _reportError, _stopping) = (source, uploader, reportError, stopping);
-        (_maintenance, _interval) = (new TimelineMaintenance(source), source.Settings.UploadInterval);
+        _source = source;
+        _uploader = uploader;
+        _exchange = exchange;
+        _reportFailures = reportFailures;
+        _stopping = stopping;
+        _maintenance = new TimelineMaintenance(source);
+        _interval = source.Settings.UploadInterval;
         Receive<Tick>(_ => BeginDueJobs());
         Receive<Flush>(flush =>
         {
@@ -68,7 +77,7 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
 
         if (_source.WhyNotYet(_source.Root) is { } reason)
         {
-            _reportError(reason);
+            _reportFailures(new BackupFailures(reason, _notDeleted));
             _flush?.TrySetResult();
             return;
         }
@@ -83,12 +92,28 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
         }
 
         BeginSurveyIfDue();
+        SendReportIfDue();
+    }
+
+    private void SendReportIfDue()
+    {
+        var now = _source.Now;
+        var tip = _uploader.Tip;
+        var lastUpload = _uploader.Uploads is [.., var last] ? last : null;
+        var news = new News(_source.Key, tip?.Base, lastUpload, _source.Checks.Of(tip?.Timeline)?.Stored);
+        if (_reported is { } reported && reported.News == news && now.Since(reported.Time) < _reportInterval)
+        {
+            return;
+        }
+
+        _reported = (news, now);
+        _exchange.SendToAll();
     }
 
     private bool IsUploadDue(TimeSpan age) => _flush is not null || _surveyed is not null
         || (_upload.Error is null && _source.Log.Bytes >= _source.Settings.BufferBytes / EarlyPart && _uploader.HasPending
             && age >= _interval / TicksPerInterval)
-        || age >= _interval * (_uploader.HasPending || _upload.Error is not null ? 1 : IdleIntervals);
+        || age >= _interval * (_uploader.HasPending || _upload.Error is not null ? 1 : LogUploader.ListingIntervals);
 
     private void BeginSurveyIfDue()
     {
@@ -98,16 +123,30 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
             return;
         }
 
-        var regular = TimeSpan.FromTicks(Math.Min(_longestSurveyInterval.Ticks, _source.Settings.BaseInterval.Ticks / 2));
-        var retry = _interval * (RetryIntervals << Math.Min(_surveyFailures, 4));
-        var age = _survey.Age(_source.Now);
-        if (age >= regular || (age >= retry && (tip.NeedsBase || _survey.Error is not null || _maintenance.IsBaseDue(tip)))
-            || (_survey.Error is null && tip.Base is null && age >= _interval / 2 && _maintenance.IsBaseDue(tip)))
+        if (IsSurveyDue(tip, _survey.Age(_source.Now)))
         {
             _survey = _survey with { IsRunning = true };
             _maintenance.RunAsync(tip.Timeline, _stopping)
                 .PipeTo(Self, success: static result => new Surveyed(result, null), failure: static cause => new Surveyed(null, cause));
         }
+    }
+
+    private bool IsSurveyDue(TimelineTip tip, TimeSpan age)
+    {
+        if (age >= _source.Settings.SurveyInterval)
+        {
+            return true;
+        }
+
+        var hasFailed = _survey.Error is not null;
+        var retry = _interval * (RetryIntervals << Math.Min(_surveyFailures, 4));
+        if (age >= retry)
+        {
+            return hasFailed || _isSurveyUnfinished || tip.NeedsBase || _maintenance.IsBaseDue(tip);
+        }
+
+        var mayHurry = !hasFailed && age >= _interval / 2;
+        return mayHurry && (_isSurveyUnfinished || (tip.Base is null && _maintenance.IsBaseDue(tip)));
     }
 
     private void EndUpload(Uploaded result)
@@ -127,7 +166,8 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
             _log.Warning("the continuous backup has a gap, because no member still has the changes that follow it. A new base will be uploaded");
         }
 
-        ReportError();
+        ReportFailures();
+        SendReportIfDue();
         BeginSurveyIfDue();
         if (_flush is not null)
         {
@@ -148,12 +188,22 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
 
     private void EndSurvey(Surveyed survey)
     {
-        _survey = new Job(IsRunning: false, _source.Now, Describe(survey.Failure));
-        _surveyFailures = survey.Failure is null ? 0 : _surveyFailures + 1;
-        ReportError();
-        if (survey.Outcome is not { } result)
+        _survey = new Job(IsRunning: false, _source.Now, Describe(survey.Failure) ?? survey.Outcome?.Problem);
+        _surveyFailures = _survey.Error is null ? 0 : _surveyFailures + 1;
+        if (survey.Outcome is { } result)
         {
-            return;
+            Accept(result);
+        }
+
+        ReportFailures();
+    }
+
+    private void Accept(MaintenanceResult result)
+    {
+        if (result.Repaired is { } damage)
+        {
+            _source.Shared.Metrics.ContinuousBackup.Repairs.Add();
+            _log.Warning("the continuous backup was damaged, and has a new base. Earlier points may be lost: {0}", damage);
         }
 
         if (result is { Uploaded: var (reason, bytes), Tip.Base: { } uploaded })
@@ -168,7 +218,7 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
             _hasLeftGap = false;
         }
 
-        if (result.NotDeleted is { } notDeleted && notDeleted != _notDeleted)
+        if (result.NotDeleted is { } notDeleted && _notDeleted is null)
         {
             _log.Warning("expired objects of the continuous backup were not deleted: {0}", notDeleted);
         }
@@ -181,7 +231,10 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
         }
 
         _source.Shared.Metrics.ContinuousBackup.UnrelatedTimelines.Set(result.Unrelated.Count);
-        (_surveyed, _unrelated, _notDeleted) = (result.Tip, result.Unrelated, result.NotDeleted ?? _notDeleted);
+        _surveyed = result.Tip;
+        _unrelated = result.Unrelated;
+        _notDeleted = result.NotDeleted;
+        _isSurveyUnfinished = result.IsUnfinished;
     }
 
     /// <summary>Returns the message of a failure. One that neither the store, the disk nor the key file can cause is logged with its stack trace.</summary>
@@ -196,7 +249,7 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
     }
 
     /// <summary>Logs the start and the end of a series of failures. Their messages often differ only in the name of an object.</summary>
-    private void ReportError()
+    private void ReportFailures()
     {
         var error = _upload.Error ?? _survey.Error;
         if (error is not null && _error is null && !_stopping.IsCancellationRequested)
@@ -209,7 +262,7 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
         }
 
         _error = error;
-        _reportError(error);
+        _reportFailures(new BackupFailures(error, _notDeleted));
     }
 
     /// <summary>Asks for an upload of all pending entries, whichever member's turn it is.</summary>
@@ -222,6 +275,9 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
     {
         public TimeSpan Age(MonotonicTime now) => Time is { } time ? now.Since(time) : TimeSpan.MaxValue;
     }
+
+    /// <summary>The parts of this member's report that the others should learn of at once.</summary>
+    private readonly record struct News(uint? Key, BaseObject? Base, LogObject? Upload, CheckObject? Check);
 
     private sealed record Uploaded(bool HasGap, Exception? Failure, TaskCompletionSource? Flush);
 

@@ -12,28 +12,32 @@ internal sealed class ContinuousBackupFeature : NodeFeature
     /// <summary>The time that a stopping member waits for its last upload.</summary>
     private static readonly TimeSpan _flushTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly NodeParts _node;
+    private readonly RunningCore _node;
     private readonly BackupSource? _source;
     private readonly LogUploader? _uploader;
+    private readonly BackupExchange _exchange;
     private readonly CancellationToken _stopping;
     private readonly long _startTime;
     private IActorRef? _actor;
-    private volatile string? _error;
+    private volatile BackupFailures _failures = new(Error: null, NotDeleted: null);
 
     /// <summary>Creates the feature without contacting the store.</summary>
     /// <param name="stopping">Cancelled when the node stops.</param>
-    public ContinuousBackupFeature(NodeParts node, CancellationToken stopping)
+    public ContinuousBackupFeature(RunningCore node, CancellationToken stopping)
     {
         (_node, _stopping) = (node, stopping);
         var setup = node.Setup;
+        var peers = new PeerBackups();
         if (setup is not { BackupStore: { } store, Member.AppliedLog: { } log })
         {
+            _exchange = new BackupExchange(node, peers, source: null, uploader: null);
             return;
         }
 
         _source = new BackupSource(setup.Settings.ContinuousBackup, store, setup.Host.Disk, setup.Member, setup.Shared)
         {
             Log = log,
+            Peers = peers,
             ReadLinearizableAsync = async cancel => await node.Reads.LinearizableAsync(cancel).ConfigureAwait(false) is { Ok: true } read ? read.Value : null,
             CheckpointAsync = CheckpointAsync,
 
@@ -41,6 +45,7 @@ internal sealed class ContinuousBackupFeature : NodeFeature
             DelayAsync = (time, cancel) => Task.Delay(time, setup.Shared.Clock, CancellationToken.None).WaitAsync(cancel),
         };
         (_uploader, _startTime) = (new LogUploader(_source), _source.Time);
+        _exchange = new BackupExchange(node, peers, _source, _uploader);
         PastStates = new PastStates(_source, ScratchDirectory.ForPastStates(setup.Settings.DataDir), () => _uploader.Tip, stopping);
     }
 
@@ -64,7 +69,16 @@ internal sealed class ContinuousBackupFeature : NodeFeature
             var lag = source.Root.AppliedIndex < next ? 0
                 : source.Time - (source.Log.FindLast(next, entry => entry.Index == next)?.Time ?? tip?.End?.Time ?? _startTime);
             var location = tip is null ? source.Store.Location : $"{source.Store.Location}/{tip.Timeline}";
-            return new ContinuousBackupStatus(location, tip?.End, TimeSpan.FromMilliseconds(Math.Max(0, lag)), _error);
+            var check = source.Checks.Of(tip?.Timeline);
+            var failures = _failures;
+            return new ContinuousBackupStatus(location, tip?.End, TimeSpan.FromMilliseconds(Math.Max(0, lag)), failures.Error)
+            {
+                Verified = check?.Verified,
+                VerifiedAge = TimeSpan.FromMilliseconds(Math.Abs(source.Time - (check?.Verified?.CompleteAt ?? 0))),
+                Check = check?.Stored.Sequence ?? 0,
+                NotDeleted = failures.NotDeleted,
+                Disagreements = _exchange.Disagreements,
+            };
         }
     }
 
@@ -73,19 +87,25 @@ internal sealed class ContinuousBackupFeature : NodeFeature
     {
         DeleteDownload(ScratchDirectory.ForRestore(_node.Setup.Settings.DataDir));
         DeleteDownload(ScratchDirectory.ForPastStates(_node.Setup.Settings.DataDir));
+        _exchange.Serve();
+        var metrics = _node.Setup.Shared.Metrics.ContinuousBackup;
+        metrics.DisagreeingMembers.From(() => _exchange.Disagreements.Count);
         if (_source is not { } source)
         {
             return;
         }
 
         _stopping.Register(source.Store.Dispose);
-        var metrics = source.Shared.Metrics.ContinuousBackup;
         metrics.NewestWrite.From(() => (_uploader!.Tip?.End?.Time ?? 0) / 1000.0);
         metrics.Lag.From(() => Status!.Lag.TotalSeconds);
-        metrics.Failing.From(() => _error is null ? 0 : 1);
+        metrics.VerifiedWrite.From(() => (Status!.Verified?.Position.Time ?? 0) / 1000.0);
+        metrics.VerifiedRevision.From(() => Status!.Verified?.Position.Revision ?? 0);
+        metrics.VerifiedAge.From(() => Status!.VerifiedAge.TotalSeconds);
+        metrics.Failing.From(() => _failures.Error is null ? 0 : 1);
+        metrics.RetentionFailing.From(() => _failures.NotDeleted is null ? 0 : 1);
         metrics.BufferBytes.From(() => source.Log.Bytes);
         _actor = _node.TopLevel.Start(
-            ActorProps.Of(() => new ContinuousBackupActor(source, _uploader!, error => _error = error, _stopping)), "continuous-backup");
+            ActorProps.Of(() => new ContinuousBackupActor(source, _uploader!, _exchange, failures => _failures = failures, _stopping)), "continuous-backup");
     }
 
     /// <summary>Uploads the last changes, so that a cluster that is stopped can be restored elsewhere without a loss.</summary>

@@ -23,7 +23,7 @@ internal sealed class BackupActor : HandlerActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Action<BackupStatus> _report;
     private HashSet<string> _warnings = [];
-    private string? _lastFailure, _newest;
+    private string? _lastFailure, _newest, _notDeleted;
 
     /// <summary>Creates the actor, which starts polling by itself.</summary>
     public BackupActor(BackupSettings settings, BackupWriter writer, MemberState member, SharedServices shared, Action<BackupStatus> report)
@@ -93,7 +93,13 @@ internal sealed class BackupActor : HandlerActor, IWithTimers
 
         var hasNewBackup = result.Newest is not null && result.Newest.Path != _newest;
         (_lastFailure, _newest) = (result.Failure ?? (hasNewBackup ? null : _lastFailure), result.Newest?.Path);
-        _report(new BackupStatus(newestAt, result.Newest?.FileName, result.Newest?.Bytes, _lastFailure));
+        _notDeleted = hasNewBackup ? result.NotDeleted : _notDeleted;
+        _shared.Metrics.BackupRetentionFailing.Set(_notDeleted is null ? 0 : 1);
+        _report(new BackupStatus(newestAt, result.Newest?.FileName, result.Newest?.Bytes, _lastFailure)
+        {
+            Revision = result.Newest?.Revision,
+            NotDeleted = _notDeleted,
+        });
         PollLater();
     }
 
@@ -111,6 +117,7 @@ internal sealed class BackupActor : HandlerActor, IWithTimers
 
         var ageNow = age ?? now - DateTimeOffset.UnixEpoch;
         _shared.Metrics.NewestBackup.Set(at?.ToUnixTimeSeconds() ?? 0);
+        _shared.Metrics.NewestBackupRevision.Set(newest?.Revision ?? 0);
         _shared.Metrics.BackupAge.From(() => (ageNow + clock.GetElapsedTime(timestamp)).TotalSeconds);
         return at;
     }

@@ -6,7 +6,7 @@ using Kv.Actors.Requests;
 namespace Kv.Actors.Backup;
 
 /// <summary>Writes scheduled backups if the settings name a backup directory.</summary>
-internal sealed class BackupFeature(NodeParts node) : NodeFeature
+internal sealed class BackupFeature(RunningCore node) : NodeFeature
 {
     private volatile BackupStatus? _status;
 

@@ -55,10 +55,10 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     public ImmutableArray<ulong> Ancestors { get; init; } = [];
 
     /// <summary>
-    /// For each replaced lineage, the highest revision that was known when it was replaced. That lineage may go on elsewhere, or return with an old
-    /// volume. Nobody has decided to give up its later revisions.
+    /// For each replaced lineage, the end that was known when it was replaced. That lineage may go on elsewhere, or return with an old volume. Nobody has
+    /// decided to give up its later entries.
     /// </summary>
-    public ImmutableArray<(ulong Lineage, long Revision)> Forks { get; init; } = [];
+    public ImmutableArray<LineageFork> Forks { get; init; } = [];
 
     /// <summary>
     /// The revision that the store is raised to and compacted at when the lineage begins: <see cref="RevisionAbove"/>. 0 leaves the store as it is.
@@ -125,11 +125,18 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Whether this lineage has replaced a revision of another one. See <see cref="Forks"/>.</summary>
     public bool Replaces(Lineage other, long revision) => Replaces(other) && !Forks.Any(fork => fork.Lineage == other.Id && fork.Revision < revision);
 
+    /// <summary>Returns the fork from a replaced lineage. If none was recorded, its revision and its index are 0.</summary>
+    /// <remarks>Its time is null only if the creation of this lineage is unknown too.</remarks>
+    public LineageFork ForkFrom(ulong replaced) => WithTime(Forks.FirstOrDefault(fork => fork.Lineage == replaced, new LineageFork(replaced, 0)));
+
     /// <summary>Returns a copy of this lineage that replaces another one up to a revision. If it already replaces a later revision, that stays.</summary>
-    public Lineage Replacing(Lineage other, long revision) => WithForks([(other.Id, revision)]).Replacing(other);
+    public Lineage Replacing(Lineage other, long revision) => Replacing(other, new LineageFork(other.Id, revision));
+
+    /// <summary>Returns a copy of this lineage that replaces another one up to a fork. If it already replaces later entries, that stays.</summary>
+    public Lineage Replacing(Lineage other, LineageFork fork) => WithForks([fork]).Replacing(other);
 
     /// <summary>Returns a copy of this lineage whose ancestors also include the given lineages and their ancestors.</summary>
-    public Lineage Replacing(params IReadOnlyList<Lineage> others) => WithForks(others.SelectMany(static other => other.Forks)) with
+    public Lineage Replacing(params IReadOnlyList<Lineage> others) => WithForks(others.SelectMany(static other => other.Forks.Select(other.WithTime))) with
     {
         Ancestors =
         [
@@ -164,10 +171,23 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     public override int GetHashCode() => HashCode.Combine(Id, Basis);
 
     /// <summary>Formats the id as 16 hex digits; <c>pending</c> or <c>none</c> without one.</summary>
-    public override string ToString() => Id != 0 ? $"{Id:x16}" : IsPending ? "pending" : "none";
-
-    private Lineage WithForks(IEnumerable<(ulong Lineage, long Revision)> more) => this with
+    public override string ToString()
     {
-        Forks = [.. Forks.Concat(more).GroupBy(static fork => fork.Lineage).Select(static forks => forks.Max()).Take(MaxAncestors)],
-    };
+        if (Id != 0)
+        {
+            return $"{Id:x16}";
+        }
+
+        return IsPending ? "pending" : "none";
+    }
+
+    /// <summary>Gives a fork of this lineage the time that null stands for, which a descendant must not take for its own creation.</summary>
+    private LineageFork WithTime(LineageFork fork) => fork.Time is null && CreatedAt > 0 ? fork with { Time = CreatedAt } : fork;
+
+    private Lineage WithForks(IEnumerable<LineageFork> more)
+    {
+        var byLineage = Forks.Concat(more).GroupBy(static fork => fork.Lineage);
+        var merged = byLineage.Select(static forks => forks.Aggregate(static (sum, fork) => sum.Merge(fork)));
+        return this with { Forks = [.. merged.Take(MaxAncestors)] };
+    }
 }

@@ -11,6 +11,7 @@ namespace Kv.Actors.Membership;
 ///   "cluster":"cdf818194e3a8c32","createdAt":1798257600000,"token":"etcd-cluster"}
 /// </code>
 /// It may also have <c>"forks":[{"lineage":"5c0d9a7713f2e684","revision":1234}]</c> and <c>"mayHideNewerData":true</c>.
+/// A fork may have <c>"index"</c>, <c>"time"</c> and <c>"servedAt"</c>, which release 0.2.0 ignores.
 /// </remarks>
 internal static class LineageJson
 {
@@ -49,10 +50,7 @@ internal static class LineageJson
             json.WriteStartArray("forks");
             foreach (var fork in lineage.Forks)
             {
-                json.WriteStartObject();
-                json.WriteString("lineage", Hex(fork.Lineage));
-                json.WriteNumber("revision", fork.Revision);
-                json.WriteEndObject();
+                Write(json, fork);
             }
 
             json.WriteEndArray();
@@ -83,8 +81,38 @@ internal static class LineageJson
         };
     }
 
-    private static (ulong Lineage, long Revision) Fork(JsonElement json) =>
-        (Id(MemberJson.Field(json, "lineage", JsonValueKind.String)), Number(json, "revision"));
+    private static void Write(Utf8JsonWriter json, LineageFork fork)
+    {
+        json.WriteStartObject();
+        json.WriteString("lineage", Hex(fork.Lineage));
+        json.WriteNumber("revision", fork.Revision);
+        if (fork.Index > 0)
+        {
+            json.WriteNumber("index", fork.Index);
+        }
+
+        if (fork.Time is { } time)
+        {
+            json.WriteNumber("time", time);
+        }
+
+        if (fork.ServedAt is { } servedAt)
+        {
+            json.WriteNumber("servedAt", servedAt);
+        }
+
+        json.WriteEndObject();
+    }
+
+    private static LineageFork Fork(JsonElement json) => new(Id(MemberJson.Field(json, "lineage", JsonValueKind.String)), Number(json, "revision"))
+    {
+        Index = (ulong)(OptionalNumber(json, "index") ?? 0),
+        Time = OptionalNumber(json, "time"),
+        ServedAt = OptionalNumber(json, "servedAt"),
+    };
+
+    private static long? OptionalNumber(JsonElement json, string name) =>
+        MemberJson.Field(json, name, JsonValueKind.Number) is null ? null : Number(json, name);
 
     private static string Hex(ulong id) => id.ToString("x16", CultureInfo.InvariantCulture);
 

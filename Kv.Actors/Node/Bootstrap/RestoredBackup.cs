@@ -14,7 +14,11 @@ internal sealed class RestoredBackup
 {
     private readonly InitialCheckpoint _checkpoint;
 
-    private RestoredBackup(MemberIdentity identity, InitialCheckpoint checkpoint) => (Identity, _checkpoint) = (identity, checkpoint);
+    private RestoredBackup(MemberIdentity identity, InitialCheckpoint checkpoint)
+    {
+        Identity = identity;
+        _checkpoint = checkpoint;
+    }
 
     /// <summary>This member's identity in the new cluster, with its pending lineage.</summary>
     public MemberIdentity Identity { get; }
@@ -53,11 +57,17 @@ internal sealed class RestoredBackup
     public static RestoredBackup Read(
         IDisk disk, RestorePlan plan, LineageOrigin origin, IReadOnlyList<Lineage> replaced, long? seenRevision, TimeProvider clock)
     {
-        var (path, initial) = (plan.Backup.Path, plan.Initial ?? throw new ArgumentException(plan.WhyNotHere, nameof(plan)));
+        var path = plan.Backup.Path;
+        var initial = plan.Initial ?? throw new ArgumentException(plan.WhyNotHere, nameof(plan));
         InitialCheckpoint checkpoint;
         try
         {
-            var rebuilt = plan.Continuous is null ? null : plan.Continuous.State ?? throw new ArgumentException($"{path} is not downloaded", nameof(plan));
+            var rebuilt = plan.Continuous?.State;
+            if (plan.Continuous is not null && rebuilt is null)
+            {
+                throw new ArgumentException($"{path} is not downloaded", nameof(plan));
+            }
+
             using var reader = rebuilt?.OpenMetadata() ?? new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
             var source = new BoltBucketSource(reader);
             var index = Math.Max(1, EtcdSchema.ReadMetadata(source).ConsistentIndex);
@@ -69,18 +79,28 @@ internal sealed class RestoredBackup
             throw new InvalidDataException($"{path} cannot be restored: {unreadable.Message}", unreadable);
         }
 
-        var (saved, revision) = (checkpoint.Root.Lineage, checkpoint.Root.Kv.CurrentRevision);
+        var saved = checkpoint.Root.Lineage;
+        var revision = checkpoint.Root.Kv.CurrentRevision;
         IReadOnlyList<StoredBackup> givenUp = [.. plan.Newer, .. plan.Continuous?.GivenUp ?? []];
         var highest = givenUp.Select(static newer => newer.Revision).Append(revision).Append(seenRevision ?? 0).Max();
+        var now = clock.GetUtcNow().ToUnixTimeMilliseconds();
         var lineage = new Lineage(0, origin, checkpoint.Basis)
         {
-            FirstRevision = seenRevision is null ? 0 : Lineage.RevisionAbove(highest, clock.GetUtcNow().ToUnixTimeMilliseconds()),
+            FirstRevision = seenRevision is null ? 0 : Lineage.RevisionAbove(highest, now),
             Token = plan.Token,
             MayHideNewerData = origin == LineageOrigin.RestoreAtStart
                 && plan.Members.Any(member => plan.Backup.Members.All.Any(earlier => earlier.IsAt(member.PeerUrls))),
         };
-        lineage = BackupHistory.GiveUp(lineage.Replacing(replaced).Replacing(saved, revision), givenUp);
-        lineage = plan.Current is { } current ? lineage.Replacing(current.Lineage, current.Revision) : lineage;
+        var seenAt = Math.Max(0, plan.SearchedAt ?? now);
+        var restored = plan.Backup with { Lineage = saved, Revision = revision };
+        lineage = lineage.Replacing(replaced).Replacing(saved, restored.ToFork(seenAt));
+        lineage = BackupHistory.GiveUp(lineage, givenUp, seenAt);
+        if (plan.Current is { } current)
+        {
+            // The other members of this lineage may run until the operator restores them too, so this fork has no time.
+            lineage = lineage.Replacing(current.Lineage, current.Revision);
+        }
+
         return new RestoredBackup(initial with { Lineage = lineage }, checkpoint);
     }
 

@@ -24,6 +24,15 @@ internal sealed record ContinuousBackupSettings
     /// <summary>Memory for the changes that have not been uploaded yet.</summary>
     public long BufferBytes { get; init; } = 256 << 20;
 
+    /// <summary>Longest time between two reads of an object that the newest point needs.</summary>
+    public TimeSpan VerifyInterval { get; init; } = TimeSpan.FromHours(24);
+
+    /// <summary>The limit of the downloads that verify the backup.</summary>
+    public long VerifyBytesPerSecond { get; init; } = 8 << 20;
+
+    /// <summary>Time between two listings of the objects that the newest point needs: five minutes, unless the other intervals need less.</summary>
+    public TimeSpan SurveyInterval => new[] { TimeSpan.FromMinutes(5), BaseInterval / 2, VerifyInterval / 8 }.Min();
+
     /// <summary>Reads and validates the settings.</summary>
     public static ContinuousBackupSettings Read(Config config)
     {
@@ -39,6 +48,8 @@ internal sealed record ContinuousBackupSettings
                 ? TimeSpan.FromTicks(Math.Clamp(retention.Ticks / 4, TimeSpan.TicksPerSecond, baseInterval.Ticks))
                 : baseInterval,
             BufferBytes = Bytes(config, "kv.backup.continuous.buffer-bytes", 1 << 20),
+            VerifyInterval = Time(config, "kv.backup.continuous.verify-interval", TimeSpan.FromSeconds(1)),
+            VerifyBytesPerSecond = Bytes(config, "kv.backup.continuous.verify-bytes-per-second", 64 << 10),
         };
     }
 

@@ -1,6 +1,6 @@
 using Kv.Actors.Settings;
 
-namespace Kv.Gateway.Hosting;
+namespace Kv.Gateway.Commands.Backups;
 
 /// <summary>The command line of <see cref="BackupsCommand"/>.</summary>
 /// <param name="Location">A directory, a bucket's prefix, or one timeline in either.</param>
@@ -34,7 +34,9 @@ internal sealed record BackupsArguments(string Location, bool Verifies, string E
     /// <exception cref="FormatException">They are wrong; the message says why.</exception>
     public static BackupsArguments Parse(IReadOnlyList<string> arguments, long now)
     {
-        var (locations, flags, verifies) = (new List<string>(), new Dictionary<string, string>(StringComparer.Ordinal), false);
+        var locations = new List<string>();
+        var flags = new Dictionary<string, string>(StringComparer.Ordinal);
+        var verifies = false;
         for (var i = 0; i < arguments.Count; i++)
         {
             switch (arguments[i] is ['-', ..] ? arguments[i].TrimStart('-').Split('=', 2) : null)
@@ -43,13 +45,23 @@ internal sealed record BackupsArguments(string Location, bool Verifies, string E
                     locations.Add(arguments[i]);
                     break;
                 case ["verify", .. var given]:
-                    verifies = given is [] or ["true"] || (given is ["false"] ? false : throw new FormatException("--verify is true or false"));
+                    verifies = given switch
+                    {
+                        [] or ["true"] => true,
+                        ["false"] => false,
+                        _ => throw new FormatException("--verify is true or false"),
+                    };
                     break;
                 case [("export" or "restore-to" or "backup-key-file") and var name, .. var given]:
-                    var value = given is [var text] ? text : ++i < arguments.Count && arguments[i] is not ['-', ..] ? arguments[i] : "";
-                    if (value.Length == 0 || !flags.TryAdd(name, value))
+                    var value = given is [var text] ? text : TakeNextValue(arguments, ref i);
+                    if (value.Length == 0)
                     {
-                        throw new FormatException(value.Length == 0 ? $"--{name} needs a value" : $"--{name} is given twice");
+                        throw new FormatException($"--{name} needs a value");
+                    }
+
+                    if (!flags.TryAdd(name, value))
+                    {
+                        throw new FormatException($"--{name} is given twice");
                     }
 
                     break;
@@ -59,9 +71,29 @@ internal sealed record BackupsArguments(string Location, bool Verifies, string E
         }
 
         var point = flags.TryGetValue("restore-to", out var to) ? RestorePoint.Parse(to, now) : RestorePoint.Latest;
-        return locations is not [[_, ..] location] ? throw new FormatException("name one location: a directory, or s3://BUCKET/PREFIX")
-            : point.Time > now ? throw new FormatException($"--restore-to is {point}, which is in the future. A time without a zone is in UTC")
-            : verifies && flags.ContainsKey("export") ? throw new FormatException("--export verifies the objects that it reads: leave --verify out")
-            : new BackupsArguments(location, verifies, flags.GetValueOrDefault("export", ""), point, flags.GetValueOrDefault("backup-key-file", ""));
+        if (locations is not [[_, ..] location])
+        {
+            throw new FormatException("name one location: a directory, or s3://BUCKET/PREFIX");
+        }
+
+        if (point.Time > now)
+        {
+            throw new FormatException($"--restore-to is {point}, which is in the future. A time without a zone is in UTC");
+        }
+
+        if (verifies && flags.ContainsKey("export"))
+        {
+            throw new FormatException("--export verifies the objects that it reads: leave --verify out");
+        }
+
+        return new BackupsArguments(location, verifies, flags.GetValueOrDefault("export", ""), point, flags.GetValueOrDefault("backup-key-file", ""));
+    }
+
+    /// <summary>Advances to the next argument and returns it; empty if there is none, or it is a flag.</summary>
+    private static string TakeNextValue(IReadOnlyList<string> arguments, ref int index)
+    {
+        index++;
+        var isValue = index < arguments.Count && arguments[index] is not ['-', ..];
+        return isValue ? arguments[index] : "";
     }
 }

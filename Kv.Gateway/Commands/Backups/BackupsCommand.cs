@@ -1,42 +1,38 @@
 using Kv.Actors.Backups;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Settings;
+using Kv.Gateway.Hosting;
 using Kv.Gateway.S3;
 using Kv.Persistence.Io;
 using Kv.Persistence.Threading;
 
-namespace Kv.Gateway.Hosting;
+namespace Kv.Gateway.Commands.Backups;
 
 /// <summary>The command <c>backups LOCATION</c>: lists, verifies and exports backups. It changes none of them.</summary>
-/// <param name="output">Receives the list.</param>
-/// <param name="error">Receives usage and read errors.</param>
-/// <param name="clock">Supplies the time that an age counts from.</param>
-internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter error, TimeProvider clock)
+internal sealed class BackupsCommand(IDisk disk, CommandContext context)
 {
-    /// <summary>The command's name, which is the first argument.</summary>
-    public const string Name = "backups";
-
     private const int Good = 0, Failed = 1, WrongUsage = 2;
 
-    /// <summary>Runs the command.</summary>
-    /// <param name="commandLine">The command line after <see cref="Name"/>.</param>
-    /// <returns>The exit code: 1 if a backup is damaged or cannot be read, 2 for a wrong command line.</returns>
-    public async Task<int> RunAsync(IReadOnlyList<string> commandLine)
+    public static CommandDefinition Definition { get; } = new(
+        "backups", "Lists and verifies backups, and exports a state of a continuous backup as a snapshot.", BackupsArguments.Usage,
+        static (arguments, context) => new BackupsCommand(PhysicalDisk.Instance, context).RunAsync(arguments))
     {
-        if (commandLine.Any(static argument => argument is "--help" or "-help" or "-h"))
-        {
-            output.WriteLine(BackupsArguments.Usage);
-            return Good;
-        }
+        AsksForHelp = static arguments => arguments.Any(CommandArguments.IsHelpFlag),        // "--" does not end its flags
+    };
 
+    private RestoreReporter Reporter => new(context.Clock, Report, Report);
+
+    /// <returns>The exit code: 1 if a backup is damaged or cannot be read, 2 for a wrong command line.</returns>
+    private async Task<int> RunAsync(IReadOnlyList<string> commandLine)
+    {
         BackupsArguments arguments;
         try
         {
-            arguments = BackupsArguments.Parse(commandLine, clock.GetUtcNow().ToUnixTimeMilliseconds());
+            arguments = BackupsArguments.Parse(commandLine, context.Clock.GetUtcNow().ToUnixTimeMilliseconds());
         }
         catch (FormatException wrong)
         {
-            error.WriteLine($"{BackupsText.Printable(wrong.Message)}\n{BackupsArguments.Usage}");
+            context.Error.WriteLine($"{BackupsText.Printable(wrong.Message)}\n{BackupsArguments.Usage}");
             return WrongUsage;
         }
 
@@ -115,14 +111,16 @@ internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter e
     private async Task<int> ListAsync(BackupsArguments arguments, BackupKeys keys, CancellationToken cancel)
     {
         var (prefix, named) = TimelineChoice.Split(arguments.Location);
-        using var store = ObjectStores.Open(prefix);
+        using var store = arguments.Verifies ? new WaitingStore(ObjectStores.Open(prefix), Reporter) : ObjectStores.Open(prefix);
         var scratch = arguments.Verifies ? Directory.CreateTempSubdirectory("kvactors-verify-") : null;
         try
         {
+            using var progress = store is WaitingStore waiting ? await BeginProgressAsync(waiting, named, cancel).ConfigureAwait(false) : null;
             var listing = await ContinuousListing.ReadAsync(
                 store, named, arguments.Point, keys,
                 timeline => scratch is null ? timeline.ListAsync(cancel) : timeline.VerifyAsync(disk, scratch.FullName, cancel),
                 BackgroundExecutor.Threads, cancel).ConfigureAwait(false);
+            progress?.Dispose();
             Print(BackupsText.Lines(listing, arguments));
             var hasVerifiedNothing = arguments.Verifies && listing.Timelines.All(static timeline => timeline.Replayed is null);
             return hasVerifiedNothing || listing.Timelines.Any(static timeline => timeline.Problems.Count > 0) ? Failed : Good;
@@ -131,6 +129,22 @@ internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter e
         {
             scratch?.Delete(recursive: true);
         }
+    }
+
+    /// <summary>Expects each object once. The replay reads some again, so the last reports of a verification may have no total.</summary>
+    private static async Task<DownloadProgress> BeginProgressAsync(WaitingStore store, TimelineName? named, CancellationToken cancel)
+    {
+        var names = await Timeline.ListAsync(store, cancel).ConfigureAwait(false);
+        var bytes = 0L;
+        foreach (var name in names.Where(name => named is null || name == named))
+        {
+            var objects = await store.ListAsync($"{name}/", after: "", cancel).ConfigureAwait(false);
+            bytes += objects.Sum(static entry => entry.Bytes);
+        }
+
+        var progress = new DownloadProgress(store);
+        progress.Expect(bytes);
+        return progress;
     }
 
     /// <summary>Works in a directory beside the file, so that the file can get its name when it is complete.</summary>
@@ -152,7 +166,8 @@ internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter e
         try
         {
             using var restore = await ContinuousRestore
-                .FindAsync(arguments.Location, arguments.Point, owner: null, keys, ObjectStores.Open, BackgroundExecutor.Threads, cancel).ConfigureAwait(false);
+                .FindAsync(arguments.Location, arguments.Point, owner: null, keys, ObjectStores.Open, BackgroundExecutor.Threads, cancel, Reporter)
+                .ConfigureAwait(false);
             var state = await restore.RebuildAsync(disk, scratch, cancel).ConfigureAwait(false);
             var partial = Path.Join(scratch, "export.part");
             state.Export(disk, partial, cancel);
@@ -172,13 +187,15 @@ internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter e
     {
         foreach (var line in lines)
         {
-            output.WriteLine(BackupsText.Printable(line));
+            context.Output.WriteLine(BackupsText.Printable(line));
         }
     }
 
+    private void Report(string line) => context.Error.WriteLine(BackupsText.Printable(line));
+
     private int Fail(string message)
     {
-        error.WriteLine(BackupsText.Printable(message));
+        Report(message);
         return Failed;
     }
 }

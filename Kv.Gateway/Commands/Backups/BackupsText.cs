@@ -5,7 +5,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Settings;
 using static System.FormattableString;
 
-namespace Kv.Gateway.Hosting;
+namespace Kv.Gateway.Commands.Backups;
 
 /// <summary>The lines that <see cref="BackupsCommand"/> prints.</summary>
 internal static class BackupsText
@@ -39,9 +39,15 @@ internal static class BackupsText
             yield return $"--restore-from={directory} would be refused: {refusal}";
         }
 
-        if (listing.Lineages.Any(static group => group.Backups.Any(static backup => backup.IsChosen)))
+        var chosen = listing.Lineages.SelectMany(static group => group.Backups).Where(static backup => backup.IsChosen).ToList();
+        if (chosen.Count > 0)
         {
             yield return $"* --restore-from={directory} takes this file";
+        }
+
+        foreach (var backup in chosen)
+        {
+            yield return Invariant($"newest verified point: revision {backup.Revision} ({RestorePoint.FormatTime(backup.Taken.ToUnixTimeMilliseconds())})");
         }
 
         var good = listing.Lineages.Sum(static group => group.Backups.Count);
@@ -113,6 +119,11 @@ internal static class BackupsText
 
         var (bases, log) = (timeline.Bases, timeline.Log);
         yield return Invariant($"  size: {bases.Bytes} bytes in {Count(bases.Count, "base")}, {log.Bytes} bytes in {Count(log.Count, "log object")}");
+        if (timeline.NotDeleted is { } notDeleted)
+        {
+            yield return $"  expired objects are not deleted: {notDeleted}";
+        }
+
         if (timeline.Ranges.Count == 0)
         {
             yield return bases.Count == 0 ? "  nothing can be restored: it has no base" : "  nothing can be restored: no base is usable";
@@ -129,6 +140,9 @@ internal static class BackupsText
             }
         }
 
+        yield return timeline.Verified is { } verified
+            ? $"  newest point that the cluster has verified: {verified.Position}, with all writes until {RestorePoint.FormatTime(verified.CompleteAt)}"
+            : "  the cluster has not verified any point that can be restored";
         if (timeline.Replayed is var (revision, keys))
         {
             yield return Invariant($"  replayed to revision {revision}: {Count(keys, "key")}");

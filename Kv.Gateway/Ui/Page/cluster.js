@@ -75,6 +75,8 @@ function factsOf({ revision, term, quota, backup, continuousBackup }) {
   if (backup) saved.push(['backup', backup.at === null ? 'no backup yet' : `backup ${ago(backup.at, state.now)}`]);
   if (continuousBackup) {
     saved.push(['continuous', continuousBackup.at === null ? 'no continuous backup yet' : `newest uploaded write ${ago(continuousBackup.at, state.now)}`, '#/admin/data']);
+    const { verified } = continuousBackup;
+    saved.push(['verified', verified ? `verified up to revision ${count(verified.revision)}` : 'nothing verified', '#/admin/data']);
   }
   if (backup === null && !continuousBackup) saved.push(['none', 'no backups are set up', '#/admin/data']);
   const heard = state.silentSince === null ? [] : [['heard', `last heard at ${clock(state.at)}`]];

@@ -94,8 +94,21 @@ function disarm({ member, name }) {
 function backupText(backup) {
   if (backup === undefined) return 'Log in to see the backups.';
   if (backup === null) return 'No backups are set up. To schedule backups, start each member with an existing backup directory:';
-  const newest = backup.at === null ? 'There is no backup yet.' : `The newest backup was written ${ago(backup.at, state.now)}${backup.file ? `: ${backup.file}` : ''}.`;
-  return backup.error ? `${newest} The last attempt failed: ${backup.error}` : newest;
+  const revision = backup.revision ? ` has revision ${count(backup.revision)} and` : '';
+  const file = backup.file ? `: ${backup.file}` : '';
+  const newest = backup.at === null ? 'There is no backup yet.' : `The newest verified backup${revision} was written ${ago(backup.at, state.now)}${file}.`;
+  const kept = backup.notDeleted ? ` Outdated backups are not deleted: ${backup.notDeleted}` : '';
+  const failure = backup.error ? ` The last attempt failed: ${backup.error}` : '';
+  return `${newest}${kept}${failure}`;
+}
+
+function verifiedText({ verified, notDeleted, disagreement }) {
+  const point = verified
+    ? `The newest point that was read back and verified is revision ${count(verified.revision)}, written ${ago(verified.at, state.now)}. It had all writes ${text(span(verified.ageMs))} ago.`
+    : 'No point has been read back and verified.';
+  const kept = notDeleted ? ` Expired objects are not deleted: ${notDeleted}` : '';
+  const differs = disagreement ? ` The members disagree. ${disagreement}` : '';
+  return `${point}${kept}${differs}`;
 }
 
 function continuousText({ continuousBackup: { at, lagMs, location, member, error }, members }) {
@@ -110,14 +123,17 @@ export function dataPart() {
   const none = h('p.quiet', 'There are no alarms.');
   const backup = h('p');
   const continuous = h('p');
+  const verified = h('p');
   const flags = commandLine('--backup-dir=/var/backups/kvactors --backup-interval=24h');
   watchState(() => {
     const all = state.overview?.alarms ?? [];
     none.hidden = all.length > 0;
     continuous.hidden = !state.overview?.continuousBackup;
+    verified.hidden = continuous.hidden;
     backup.hidden = !continuous.hidden && state.overview.backup === null;
     flags.hidden = backup.hidden || state.overview?.backup !== null;
     if (!continuous.hidden) put(continuous, continuousText(state.overview));
+    if (!verified.hidden) put(verified, verifiedText(state.overview.continuousBackup));
     if (state.overview) put(backup, backupText(state.overview.backup));
     list(alarms, all, ({ member, name }) => `${member} ${name}`, (alarm) => ({
       element: h('li', h('strong', alarm.name), ` on ${state.overview.members.find(({ id }) => id === alarm.member)?.name ?? alarm.member}. ${alarm.advice ?? ''} `,
@@ -126,7 +142,7 @@ export function dataPart() {
   });
   const element = [
     h('section', h('h2', 'Alarms'), none, alarms),
-    h('section', h('h2', 'Backups'), continuous, backup, flags),
+    h('section', h('h2', 'Backups'), continuous, verified, backup, flags),
     h('section', h('h2', 'Snapshot'), h('p', 'A copy of all data, to keep or to start another cluster from.'), h('p', h('button', { type: 'button', onclick: snapshot }, 'Download a snapshot …'))),
     h('section', h('h2', 'History'), h('p', 'The store keeps old versions of keys, for watchers and for reading past revisions. Compacting frees that space.'), h('p', changeButton('Compact …', compact))),
   ];

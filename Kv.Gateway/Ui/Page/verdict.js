@@ -6,6 +6,7 @@ const LONG_STALL = 1000;
 const LOW_DISK = 2 * 2 ** 30;
 const NEARLY_FULL = 0.8;                                   // of the quota, as in the alert KvNearlyFull
 const BACKUP_LAG_MS = 180_000;                             // as in the alert KvContinuousBackupBehind
+const UNVERIFIED_MS = 1_800_000;                           // as in the alert KvContinuousBackupUnverified
 const FAR_BEHIND = 5000;                                   // entries
 const OFTEN_LATE = 6;                                      // seconds of a minute
 const FAR_ABOVE = 5;                                       // times as often as most members
@@ -79,8 +80,18 @@ function findings(overview) {
     look(`The continuous backup lacks the writes of the last ${text(span(continuousBackup.lagMs))}.`, continuousBackup.error ?? 'Check that the bucket answers, and that it is fast enough for the writes.');
   } else if (continuousBackup?.error) {
     look(`The continuous backup fails on ${overview.members.find(({ id }) => id === continuousBackup.member)?.name ?? continuousBackup.member}.`, continuousBackup.error);
+  } else if (continuousBackup && unverifiedMs(overview) > UNVERIFIED_MS) {
+    look('The continuous backup has no recent verified point.', 'Check that the bucket can be read, and that kv.backup.continuous.verify-bytes-per-second is high enough.');
   }
+  if (continuousBackup?.disagreement) look('The members disagree about the continuous backup.', continuousBackup.disagreement);
+  const notDeleted = backup?.notDeleted ?? continuousBackup?.notDeleted;
+  if (notDeleted) look('Expired backups are not deleted.', notDeleted);
   return found;
+}
+
+/** The time for which writes have not been verified in the continuous backup. Without a verified point, it counts from the first start of a member. */
+function unverifiedMs({ continuousBackup, members, now }) {
+  return continuousBackup.verified?.ageMs ?? now - Math.min(...members.map((member) => member.startedAt ?? now));
 }
 
 /** The content of the status banner: { level, headline, todo, command, others }. */

@@ -54,7 +54,7 @@ internal static class MetricsPage
     public static string Generate()
     {
         var metrics = Registered().OrderBy(static row => row.Metric.Name, StringComparer.Ordinal).ToLookup(static row => SectionOf(row.Metric.Name));
-        var page = new ReferencePage("Metrics", Introduction, "the metrics that the code registers, most of them in `Kv.Actors/Metrics`");
+        var page = new ReferencePage("Metrics", Introduction, "the metrics that the code registers, most of them in `Kv.Actors/Common/Metrics`");
         page.Contents(_sections.Select(static section => section.Title));
         foreach (var (title, _) in _sections)
         {

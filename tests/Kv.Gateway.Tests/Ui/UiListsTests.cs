@@ -221,8 +221,8 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
         using var stranger = new UiClient(_node.Endpoint);
         await Eventually.ReturnsAsync(() => root.GetAsync("api/overview"), static overview => overview["backup"]?["file"] is not null);
         var backup = (await user.GetAsync("api/overview"))["backup"]!;
-        Assert.True(backup["at"] is not null && backup["file"] is null);
-        await Eventually.ReturnsAsync(() => root.GetAsync("api/overview"), static overview => overview["continuousBackup"] is { } one && one["at"] is not null);
+        Assert.True(backup["at"] is not null && backup["revision"] is not null && backup["file"] is null);
+        await Eventually.ReturnsAsync(() => root.GetAsync("api/overview"), static overview => overview["continuousBackup"]?["verified"] is not null);
         Assert.Contains("kv-ui-", (string?)(await root.GetAsync("api/overview"))["continuousBackup"]!["location"], StringComparison.Ordinal);
         var continuous = (await user.GetAsync("api/overview"))["continuousBackup"]!;
         Assert.True(continuous["at"] is not null && continuous["lagMs"] is not null && continuous["location"] is null);

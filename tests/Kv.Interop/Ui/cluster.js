@@ -52,9 +52,11 @@ module.exports = {
     const isOverview = ({ pathname }) => pathname.endsWith('/api/overview');
     const overview = await (await page.waitForResponse((response) => isOverview(new URL(response.url())))).json();
     const continuousBackup = { at: overview.now - 7_200_000, lagMs: 30_000, member: overview.members[0].id, location: 's3://b/<i>', error: 'the bucket is full' };
+    continuousBackup.verified = { at: overview.now - 7_200_000, revision: 42, ageMs: 30_000 };
     await page.route(isOverview, (route) => route.fulfill({ json: { ...overview, continuousBackup } }));
     await visitor.link(/^newest uploaded write 2 h ago$/).click();
     await visitor.see(/^There is a continuous backup in s3:\/\/b\/<i>\. .* last 30 s are not in it yet\. It fails on \w+: the bucket is full$/);
+    await visitor.see(/^The newest point that was read back and verified is revision 42, written 2 h ago\./);
     assert.strictEqual(await page.getByText(/no backups are set up/i).locator('visible=true').count(), 0);
     await page.unroute(isOverview);
     await page.goBack();

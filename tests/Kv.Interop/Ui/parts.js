@@ -81,6 +81,9 @@ none: {}`);
         overview({ quota: { bytes: 100, used: 81 }, backup: { error: 'no space left on device' } }),
         overview({ continuousBackup: { lagMs: 2000, member: 'b', error: 'the bucket is full' } }),
         overview({ continuousBackup: { lagMs: 300_000, member: 'a', error: null } }),
+        overview({ continuousBackup: { lagMs: 0, verified: { ageMs: 60_000 } } }),
+        overview({ continuousBackup: { lagMs: 0, verified: { ageMs: 3_600_000 }, disagreement: 'b has another key', notDeleted: 'locked' } }),
+        overview({ continuousBackup: { lagMs: 0, verified: null }, members: [member('a', { state: 'leader', startedAt: -3_600_000 })] }),
         overview({ alarms: [{ member: 'b', name: 'CORRUPT', advice: 'Remove it.', command: 'etcdctl' }], members: [member('a', { state: 'leader', diskFreeBytes: 10 }), member('b'), member('c')] }),
       ].map((one) => verdict(one)).map(({ level, headline, others }) => [level, headline, ...others.map(({ what }) => what)]);
     });
@@ -94,6 +97,9 @@ none: {}`);
       ['look', 'The store uses 81 % of its quota.', 'The last backup failed.'],
       ['look', 'The continuous backup fails on b.'],
       ['look', 'The continuous backup lacks the writes of the last 5 min.'],
+      ['good', 'All is well. a leads 3 members.'],
+      ['look', 'The continuous backup has no recent verified point.', 'The members disagree about the continuous backup.', 'Expired backups are not deleted.'],
+      ['look', 'The continuous backup has no recent verified point.'],
       ['bad', 'The data of b differs from the others\', so writes are refused.', 'The disk of a has 10 B left.'],
     ]);
   },

@@ -26,6 +26,7 @@ internal sealed class BackupScenario
     private readonly LogModel _model;
     private readonly BucketChecker _objects;
     private readonly RebuildChecker _rebuilds;
+    private readonly VerifiedPointChecker _verified;
     private readonly SimCaller _caller;
 
     public BackupScenario(SimWorld world, InvariantChecker checker, Prng random)
@@ -37,6 +38,7 @@ internal sealed class BackupScenario
         _objects = new BucketChecker(world, _model);
         _rebuilds = new RebuildChecker(world, _model, _objects, random.Fork());
         _caller = new SimCaller(world, ClientNumber, random.Fork());
+        _verified = new VerifiedPointChecker(world, _model, _objects, random.Fork());
         world.AfterTurn += _model.AfterTurn;
         Poll();
     }
@@ -79,6 +81,7 @@ internal sealed class BackupScenario
         }
 
         _rebuilds.Check(RestorePoint.Latest);
+        _verified.DamageAndAwaitRepair();
         KillUploader();
         _model.CompareWithMembers();
         var points = Enumerable.Range(0, FinalRebuilds).Select(_ => _rebuilds.Draw()).Append(RestorePoint.Latest)
@@ -144,6 +147,7 @@ internal sealed class BackupScenario
     private void Poll() => _world.Timeline.After(_pollInterval, () =>
     {
         _objects.Poll();
+        _verified.Poll();
         Poll();
     });
 }

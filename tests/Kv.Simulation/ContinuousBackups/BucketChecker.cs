@@ -38,6 +38,9 @@ internal sealed class BucketChecker
     /// <summary>The indexes that have a base, or follow one without a missing entry.</summary>
     public SortedSet<ulong> Restorable => _restorable ??= FindRestorable();
 
+    /// <summary>Returns the names of the segments' parts that a listed base needs.</summary>
+    public IReadOnlyList<string> PartsOf(BaseObject stored) => _partsOfBase[stored];
+
     /// <summary>Records which members could upload the next entry, and since when. Called several times in an upload interval.</summary>
     public void Poll()
     {
@@ -127,7 +130,7 @@ internal sealed class BucketChecker
                 throw new ViolationException($"{RetentionRule}: without {name}, no base is left for the start of the retention period");
             }
         }
-        else
+        else if (CheckObject.TryParse(name) is null)
         {
             _world.Count(BackupEvents.DeletedSegment);
             CheckBasesAreComplete();

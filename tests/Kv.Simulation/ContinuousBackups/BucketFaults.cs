@@ -8,7 +8,7 @@ using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.ContinuousBackups;
 
-/// <summary>Disturbs the requests of one machine or of all, overflows the members' buffers, and changes the key.</summary>
+/// <summary>Disturbs the requests of one machine or of all, overflows the members' buffers, damages uploads, and changes the key.</summary>
 internal sealed class BucketFaults(SimWorld world, Prng random, Action<string, int> count)
 {
     /// <summary>The name of the fault that overflows the buffers.</summary>
@@ -46,6 +46,9 @@ internal sealed class BucketFaults(SimWorld world, Prng random, Action<string, i
         }
     }
 
+    /// <summary>Makes the bucket alter, archive or lose an object that it has just acknowledged.</summary>
+    public void DamageUpload() => world.Bucket!.Damage.Next = (DamageKind)random.NextInt(3);
+
     /// <summary>Adds a key, if the backup is encrypted.</summary>
     public void ChangeKey()
     {
@@ -59,6 +62,7 @@ internal sealed class BucketFaults(SimWorld world, Prng random, Action<string, i
     /// <summary>Ends the faults. Requests that hang still time out.</summary>
     public void End()
     {
+        world.Bucket!.Damage.Next = null;
         foreach (var machine in world.Machines)
         {
             machine.BucketRoute.Fault = BucketFault.None;

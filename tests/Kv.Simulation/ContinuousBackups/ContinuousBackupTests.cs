@@ -17,6 +17,7 @@ public class ContinuousBackupTests
         [
             BackupEvents.Gap, BackupEvents.ExpiredBase, BackupEvents.DeletedSegment, BackupEvents.RebuiltRevision, BackupEvents.RebuiltTime,
             BackupEvents.RebuiltLatest, BackupEvents.Refusal, BackupEvents.Takeover, BackupEvents.RestoredCluster, BucketFaults.Overflow,
+            BackupEvents.RebuiltVerified, BackupEvents.DamagedUpload, BackupEvents.Repaired,
             .. Enum.GetValues<BucketFault>().Skip(1).Select(static fault => BucketFaults.NameOf(fault, isForAll: false)),
         ];
         for (var done = 0UL; done < MaxSeeds && (missing.Count > 0 || done < (ulong)TestLength.Of(3, 60)); done++)

@@ -14,11 +14,13 @@ internal sealed class RebuildChecker(SimWorld world, LogModel model, BucketCheck
     public const string Rule = "a restore differs from the model";
 
     /// <summary>Rebuilds a point, and passes its state to a function.</summary>
+    /// <param name="damage">Null to read the objects intact.</param>
     /// <exception cref="InvalidDataException">The point is refused.</exception>
-    public static T Rebuild<T>(SimBucket bucket, RestorePoint point, Func<StoreRoot, T> read)
+    public static T Rebuild<T>(SimBucket bucket, RestorePoint point, Func<StoreRoot, T> read, ObjectDamage? damage = null)
     {
+        using var store = new DamagedStore(new MemoryObjectStore(bucket.Objects), damage ?? new ObjectDamage());
         using var restore = ContinuousRestore.FindAsync(
-            MemoryObjectStore.Url, point, owner: null, bucket.Keys, _ => new MemoryObjectStore(bucket.Objects), new InlineExecutor(), CancellationToken.None)
+            MemoryObjectStore.Url, point, owner: null, bucket.Keys, _ => store, new InlineExecutor(), CancellationToken.None)
             .GetAwaiter().GetResult();
         return read(restore.RebuildAsync(new SimDisk(0), "/scratch", CancellationToken.None).GetAwaiter().GetResult().Root);
     }

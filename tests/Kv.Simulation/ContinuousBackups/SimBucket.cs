@@ -3,6 +3,7 @@ using System.Text;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Model;
 using Kv.Persistence.Io;
+using Kv.Persistence.Objects;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Recovery;
 using Kv.Testing;
@@ -36,11 +37,19 @@ internal sealed class SimBucket
 
     public TimeSpan BaseInterval { get; }
 
+    /// <summary>The shortest one that leaves the time between two surveys as it is.</summary>
+    public TimeSpan VerifyInterval => 4 * BaseInterval;
+
     /// <summary>Zero keeps everything.</summary>
     public TimeSpan Retention { get; }
 
     /// <summary>The objects. Their content never reaches the run's fingerprint, because the nonces of encrypted objects are random.</summary>
     public ConcurrentDictionary<string, byte[]> Objects { get; } = new(StringComparer.Ordinal);
+
+    public ObjectDamage Damage { get; } = new();
+
+    /// <summary>Whether members see the damage; turned off by a deliberate bug.</summary>
+    public bool ShowsDamage { get; set; } = true;
 
     /// <summary>The content of the key file.</summary>
     public BackupKeys Keys { get; private set; } = BackupKeys.None;
@@ -64,6 +73,7 @@ internal sealed class SimBucket
           key-file = "{{(Keys == BackupKeys.None ? "" : KeyPath)}}"
           upload-interval = {{UploadInterval.TotalSeconds}}s
           base-interval = {{BaseInterval.TotalSeconds}}s
+          verify-interval = {{VerifyInterval.TotalSeconds}}s
           retention = {{Retention.TotalSeconds}}s
           buffer-bytes = 1MiB
         }
@@ -77,6 +87,13 @@ internal sealed class SimBucket
         _keyText = $"{Convert.ToHexString(key)}\n{_keyText}";
         SmallFile.Write(_keyDisk, KeyPath, Encoding.ASCII.GetBytes(_keyText));
         Keys = BackupKeys.Read(_keyDisk, KeyPath);
+    }
+
+    /// <summary>Creates the client of a member.</summary>
+    public IObjectStore Open(SimProcess process)
+    {
+        var client = new SimBucketClient(this, process);
+        return ShowsDamage ? new DamagedStore(client, Damage) : client;
     }
 
     /// <summary>Returns a machine's disk with the key file mounted.</summary>

@@ -19,6 +19,12 @@ internal sealed class SimBucketClient(SimBucket bucket, SimProcess process) : IO
             _world.Trace?.Write($"n{process.Machine.Number} uploads {name}");
             var replaced = bucket.Objects.GetValueOrDefault(name);
             bucket.Objects[name] = bucket.Rewrite(name, copy);
+            if (bucket.Damage.Upload(name))
+            {
+                _world.Trace?.Write($"FAULT {name} is damaged");
+                _world.Count(BackupEvents.DamagedUpload);
+            }
+
             bucket.Stored(name, replaced);
             return true;
         }, cancel);

@@ -17,6 +17,8 @@ internal static class PlantedBackupFaults
         {
             Rule = BucketChecker.RetentionRule,
         },
+        new("a backup is verified without reading the bucket", "members that read intact copies of damaged objects",
+            With(static bucket => bucket.ShowsDamage = false), 1) { Rule = VerifiedPointChecker.Rule },
     ];
 
     private static SimPlan With(Action<SimBucket> plant) => SimPlan.Backup with

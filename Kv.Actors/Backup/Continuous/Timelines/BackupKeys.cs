@@ -29,6 +29,9 @@ internal sealed class BackupKeys
     /// <summary>Id of the key that encrypts new objects.</summary>
     public uint Current => _keys[0].Id;
 
+    /// <summary>The flag that gives a command these keys, after a space; empty without a key file.</summary>
+    public string FileFlag => _path.Length == 0 ? "" : $" --backup-key-file={_path}";
+
     /// <summary>Reads a key file.</summary>
     /// <param name="path">Empty for <see cref="None"/>.</param>
     /// <exception cref="InvalidDataException">The file cannot be read or is malformed. The message never has its content.</exception>
@@ -56,9 +59,14 @@ internal sealed class BackupKeys
             number++;
             if (line.Split('#')[0].Trim() is { Length: > 0 } word)
             {
-                keys.Add(word == "none" ? (NoKey, [])
-                    : Decode(word) is { } key ? (IdOf(key), key)
-                    : throw new InvalidDataException(Invariant($"line {number} of the key file {path} is not a key: {Advice}")));
+                if (word == "none")
+                {
+                    keys.Add((NoKey, []));
+                    continue;
+                }
+
+                var key = Decode(word) ?? throw new InvalidDataException(Invariant($"line {number} of the key file {path} is not a key: {Advice}"));
+                keys.Add((IdOf(key), key));
             }
         }
 
@@ -73,17 +81,23 @@ internal sealed class BackupKeys
     public byte[] Find(uint id) => _keys.Find(known => known.Id == id).Key ?? throw new InvalidDataException(WhyMissing(id));
 
     /// <summary>Says why an object with a key that the file does not have cannot be read, in a sentence that begins with "it".</summary>
-    public string WhyMissing(uint id) =>
-        id == NoKey ? $"it is not encrypted. To accept such objects, add the line \"none\" at the end of {_path}"
-        : _path.Length == 0 ? Invariant($"it is encrypted with the key {id:x8}. Name the file with that key in --backup-key-file")
-        : Invariant($"it is encrypted with the key {id:x8}, which {_path} does not have");
+    public string WhyMissing(uint id) => id switch
+    {
+        NoKey => $"it is not encrypted. To accept such objects, add the line \"none\" at the end of {_path}",
+        _ when _path.Length == 0 => Invariant($"it is encrypted with the key {id:x8}. Name the file with that key in --backup-key-file"),
+        _ => Invariant($"it is encrypted with the key {id:x8}, which {_path} does not have"),
+    };
 
     private static byte[]? Decode(string word)
     {
+        if (word.Length == 2 * KeyBytes && word.All(char.IsAsciiHexDigit))
+        {
+            return Convert.FromHexString(word);
+        }
+
         var key = new byte[KeyBytes];
-        return word.Length == 2 * KeyBytes && word.All(char.IsAsciiHexDigit) ? Convert.FromHexString(word)
-            : Convert.TryFromBase64String(word, key, out var bytes) && bytes == KeyBytes ? key
-            : null;
+        var isBase64 = Convert.TryFromBase64String(word, key, out var bytes);
+        return isBase64 && bytes == KeyBytes ? key : null;
     }
 
     private static uint IdOf(byte[] key) => Math.Max(1, BinaryPrimitives.ReadUInt32BigEndian(HMACSHA256.HashData(key, "kvactors backup key id"u8)));

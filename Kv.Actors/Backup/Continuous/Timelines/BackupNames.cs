@@ -110,13 +110,14 @@ internal sealed record LogObject(ulong First, BackupPosition Last, NodeId Member
 /// All numbers are hexadecimal. The names alone show what can be restored, so no object is ever changed and members need no lock.
 /// <code>
 ///  CLUSTER-LINEAGE/bases/INDEX-ELECTION-REVISION-TIME-MEMBER-KEY.manifest
+///  CLUSTER-LINEAGE/checks/…/SEQUENCE-TIME-MEMBER.kvcheck
 ///  CLUSTER-LINEAGE/log/…/…/INDEX-ELECTION-REVISION-TIME-FIRSTINDEX-MEMBER.kvlog
 ///  CLUSTER-LINEAGE/segments/MEMBER-KEY/SEGMENT.kvseg.PART
 /// </code></remarks>
 internal static class BackupNames
 {
     /// <summary>The folders within a timeline.</summary>
-    public const string Bases = "bases/", Log = "log/", Segments = "segments/";
+    public const string Bases = "bases/", Checks = "checks/", Log = "log/", Segments = "segments/";
 
     /// <summary>Parses hexadecimal numbers that are separated by hyphens; none if the text has another form.</summary>
     public static ulong[] Numbers(string text)

@@ -40,10 +40,8 @@ internal sealed class BaseContent
     /// <summary>The store's revision.</summary>
     public long Revision { get; }
 
-    /// <summary>The segments.</summary>
     public IReadOnlyList<SegmentInfo> Segments { get; }
 
-    /// <summary>The lineage.</summary>
     public Lineage Lineage { get; }
 
     /// <summary>The members of the cluster.</summary>

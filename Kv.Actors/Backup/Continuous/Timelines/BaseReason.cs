@@ -9,7 +9,7 @@ internal enum BaseReason
     /// <summary>Entries after the newest base are missing.</summary>
     Gap,
 
-    /// <summary>The newest base is incomplete or has another key.</summary>
+    /// <summary>The newest base or the log after it is damaged, or the base has another key.</summary>
     Unusable,
 
     /// <summary>The newest base is older than the interval.</summary>

@@ -8,7 +8,6 @@ namespace Kv.Actors.ContinuousBackups;
 /// Members write their checkpoints at different moments, so their segments differ. The member that uploaded the last base therefore uploads the next one, and
 /// needs only its new segments. The member that uploads the log steps in if that base is unusable or long overdue.
 /// </remarks>
-/// <param name="Self">This member.</param>
 /// <param name="Interval">The longest time between two bases.</param>
 /// <param name="Tip">The end of the timeline.</param>
 internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip Tip)
@@ -16,8 +15,11 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
     /// <summary>Less log than this replays in about a second, and is not worth a base.</summary>
     public const long MinLogBytes = 128 << 20;
 
-    /// <summary>Whether the newest base is unreadable or incomplete, or has another key than this member uses.</summary>
-    public bool IsUnusable { get; init; }
+    /// <summary>Whether an object that the newest point needs is missing, archived or altered.</summary>
+    public bool IsDamaged { get; init; }
+
+    /// <summary>Whether the newest base has another key than this member uses. No member takes over for that, or they would take turns forever.</summary>
+    public bool HasOtherKey { get; init; }
 
     /// <summary>Whether the timeline needs a base, and no segment has arrived for a while. Any member that is up to date then uploads it.</summary>
     public bool IsAbandoned { get; init; }
@@ -30,17 +32,24 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
 
     /// <summary>Returns the reason for a new base; null if none is due on this member.</summary>
     /// <param name="applied">This member's applied index.</param>
-    /// <param name="members">The current members.</param>
     /// <param name="time">In milliseconds since 1970.</param>
     public BaseReason? WhyDue(ulong applied, MemberSet members, long time)
     {
         var uploadsLog = (Tip.Tail?.Member ?? Tip.Base?.Segments.Member) == Self;
-        if (Tip.Base is not { } last || Tip.NeedsBase || IsUnusable)
+        if (Tip.Base is not { } last || Tip.NeedsBase || IsDamaged || HasOtherKey)
         {
-            return !(uploadsLog || (IsAbandoned && Tip.NeedsBase && applied >= Tip.Newest?.Index)) ? null
-                : Tip.Base is null ? BaseReason.NoBase
-                : Tip.NeedsBase ? BaseReason.Gap
-                : BaseReason.Unusable;
+            var takesOver = IsAbandoned && (Tip.NeedsBase || IsDamaged) && applied >= Tip.Newest?.Index;
+            if (!uploadsLog && !takesOver)
+            {
+                return null;
+            }
+
+            return Tip switch
+            {
+                { Base: null } => BaseReason.NoBase,
+                { NeedsBase: true } => BaseReason.Gap,
+                _ => BaseReason.Unusable,
+            };
         }
 
         var isFirstChoice = members.Find(last.Segments.Member) is null ? uploadsLog : last.Segments.Member == Self;
@@ -49,11 +58,24 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
             return null;
         }
 
+        var intervals = isFirstChoice ? 1 : 2;
+        if (Math.Abs(time - last.Position.Time) >= Interval.TotalMilliseconds * intervals)
+        {
+            return BaseReason.Interval;
+        }
+
         // A base that is at most half as large as the log that it replaces keeps all uploads below twice the size of the writes.
-        return Math.Abs(time - last.Position.Time) >= Interval.TotalMilliseconds * (isFirstChoice ? 1 : 2) ? BaseReason.Interval
-            : Tip.LogBytes >= Math.Max(MinLogBytes, 2 * MissingBytes) ? BaseReason.LogSize
-            : isFirstChoice && BaseMembers is { } before && !Voters(before).SequenceEqual(Voters(members)) ? BaseReason.Members
-            : null;
+        if (Tip.LogBytes >= Math.Max(MinLogBytes, 2 * MissingBytes))
+        {
+            return BaseReason.LogSize;
+        }
+
+        if (isFirstChoice && BaseMembers is { } before && !Voters(before).SequenceEqual(Voters(members)))
+        {
+            return BaseReason.Members;
+        }
+
+        return null;
     }
 
     private static IEnumerable<string> Voters(MemberSet members) =>

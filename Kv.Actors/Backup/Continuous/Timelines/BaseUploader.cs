@@ -7,18 +7,20 @@ using Kv.Persistence.Io;
 namespace Kv.Actors.ContinuousBackups;
 
 /// <summary>Uploads a new checkpoint of the member as a base: first the segments that its folder lacks, then the manifest.</summary>
-internal sealed class BaseUploader(BackupSource source, Timeline timeline)
+/// <param name="unreadable">The names of listed objects that must be uploaded again.</param>
+internal sealed class BaseUploader(BackupSource source, Timeline timeline, IReadOnlyCollection<string> unreadable)
 {
     private readonly SegmentFolder _folder = new(source.Self, timeline.Keys.Current);
     private readonly BackupPace _pace = new(source.Shared.Clock, () => source.Root.AppliedIndex);
     private long _bytes;
 
     /// <summary>Writes and uploads a checkpoint. After a failure, the next attempt skips the parts that have arrived.</summary>
-    /// <returns>The base, and the bytes that were uploaded for it.</returns>
+    /// <returns>The bytes that were uploaded.</returns>
     /// <exception cref="IOException">The store or the member's disk has failed, or a segment is damaged.</exception>
-    public async Task<(BaseObject Base, long Bytes)> UploadAsync(CancellationToken cancel)
+    public async Task<long> UploadAsync(CancellationToken cancel)
     {
-        var stored = await timeline.ListPartsAsync(_folder, cancel).ConfigureAwait(false);
+        var listed = await timeline.ListAsync(_folder.Path, "", cancel).ConfigureAwait(false);
+        var stored = Timeline.ReadableSizes(listed.ExceptBy(unreadable, static entry => entry.Name));
         await source.CheckpointAsync(cancel).ConfigureAwait(false);
         var files = new List<(SegmentInfo Segment, IDiskFile Opened)>();
         try
@@ -40,7 +42,7 @@ internal sealed class BaseUploader(BackupSource source, Timeline timeline)
             await WaitForLogAsync(position.Index, cancel).ConfigureAwait(false);
             var uploaded = new BaseObject(position, _folder);
             await UploadAsync(uploaded.Name, manifest.Bytes.Length, buffer => manifest.Bytes.CopyTo(buffer.Payload), cancel).ConfigureAwait(false);
-            return (uploaded, _bytes);
+            return _bytes;
         }
         catch (DamagedFileException damage) when (source.Member.Checkpoints.Segments.Lost?.Describe() is { } lost)
         {

@@ -32,7 +32,7 @@ internal sealed record ContinuousListing(
             try
             {
                 var summary = choice.Choose(named, end is null ? null : BackupListing.OwnerOf(end), point);
-                targets.Add(await TimelineSearch.FindAsync(summary.Timeline, summary.Bases, point, cancel).ConfigureAwait(false));
+                targets.Add(await choice.SearchAsync(summary, point, cancel).ConfigureAwait(false));
             }
             catch (InvalidDataException refused)
             {
@@ -49,15 +49,21 @@ internal sealed record ContinuousListing(
         var chosen = new List<(string, BackupPosition)>();
         foreach (var target in targets.DistinctBy(static target => target.Timeline.Name))
         {
-            var before = reports.Find(report => report.Name == target.Timeline.Name)?.Ranges.LastOrDefault(range => range.Start.Index <= target.Position.Index);
+            var ranges = reports.Find(report => report.Name == target.Timeline.Name)?.Ranges ?? [];
+            var before = ranges.LastOrDefault(range => range.Start.Index <= target.Position.Index);
             if (before?.End.Index >= target.Position.Index)
             {
                 chosen.Add((target.Timeline.Location, target.Position));
             }
+            else if (ranges.FirstOrDefault(range => range.Start.Revision == point.Revision) is { } later)
+            {
+                chosen.Add((target.Timeline.Location, later.Start));
+            }
             else
             {
                 var reason = $"{target.Position} of {target.Timeline.Location} needs an object that cannot be used";
-                refusals.Add(before is null ? $"{reason}. No earlier point can be restored." : new RestoreRefusal(reason, before.End).Message);
+                var refusal = before is null ? null : new RestoreRefusal(reason, before.End) { Folder = target.Folder };
+                refusals.Add(refusal?.Message ?? $"{reason}. No earlier point can be restored.");
             }
         }
 

@@ -1,25 +1,39 @@
+using Kv.Actors.Model;
 using Kv.Actors.State;
 
 namespace Kv.Actors.ContinuousBackups;
 
 /// <summary>Follows the end of the member's timeline, and appends the applied entries when it is this member's turn. One call at a time.</summary>
+/// <remarks>A listing costs as much as an upload. So while the timeline grows, the members follow the uploader's reports, and list only now and then.</remarks>
 internal sealed class LogUploader(BackupSource source)
 {
+    /// <summary>Upload intervals between two listings, unless the timeline stalls or a request fails.</summary>
+    public const int ListingIntervals = 30;
+
     /// <summary>An object ends with the entry that reaches this size, which leaves it within a pooled array of 8 MiB.</summary>
     private const int MaxBodyBytes = 6 << 20;
 
+    /// <summary>The uploads that a report names. A member that has missed more of them lists the timeline.</summary>
+    private const int ReportedUploads = 16;
+
     private readonly UploadTurn _turn = new(source.Self, source.Settings.UploadInterval);
     private readonly LogContent.Writer _writer = new();
+    private readonly MonotonicTime _started = source.Now;
     private volatile TimelineTip? _tip;
+    private volatile LogObject[] _uploads = [];
     private ulong _appliedBefore;
+    private MonotonicTime? _listed;
 
     /// <summary>The end of the timeline as far as it is known, also after a failure; null before the first listing. Readable from any thread.</summary>
     public TimelineTip? Tip => _tip;
 
+    /// <summary>The last objects that this member has uploaded in a row, oldest first. Readable from any thread.</summary>
+    public IReadOnlyList<LogObject> Uploads => _uploads;
+
     /// <summary>Whether the member has applied entries that it has not seen in the timeline.</summary>
     public bool HasPending => source.Root.AppliedIndex > (_tip?.Newest?.Index ?? 0);
 
-    /// <summary>Lists the new objects, and uploads the entries that are pending now.</summary>
+    /// <summary>Updates the tip, and uploads the entries that are pending now.</summary>
     /// <param name="surveyed">A tip that was listed again, and so knows newer bases and deleted objects; null for none.</param>
     /// <param name="isLast">Whether the member is stopping. It then uploads out of turn, because the others may be stopping too.</param>
     /// <returns>Whether it has left a gap.</returns>
@@ -29,12 +43,15 @@ internal sealed class LogUploader(BackupSource source)
     {
         try
         {
+            _listed = surveyed is null && !isLast ? _listed : null;
             var timeline = await FindTimelineAsync(surveyed, cancel).ConfigureAwait(false);
+            RequireKeyIfOthersEncrypt();
             return timeline is not null && await UploadAsync(timeline, isLast, cancel).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException)
         {
             _turn.Failed();
+            _listed = null;
             throw;
         }
     }
@@ -44,14 +61,17 @@ internal sealed class LogUploader(BackupSource source)
     private async Task<Timeline?> FindTimelineAsync(TimelineTip? surveyed, CancellationToken cancel)
     {
         var lineage = new TimelineName(source.Member.Status.Cluster, source.Root.Lineage.Id, 0);
-        var known = _tip is { } own && own.Timeline with { Number = 0 } == lineage ? (surveyed?.Timeline == own.Timeline ? surveyed : own) : null;
+        TimelineTip? known = null;
+        if (_tip is { } own && own.Timeline with { Number = 0 } == lineage)
+        {
+            known = surveyed?.Timeline == own.Timeline ? surveyed : own;
+        }
+
         var name = known?.Timeline ?? await FindNewestAsync(lineage, cancel).ConfigureAwait(false);
         while (true)
         {
             var timeline = await source.OpenAsync(name, cancel).ConfigureAwait(false);
-            var tip = known is null
-                ? await TimelineTip.ReadAsync(timeline, await timeline.ListBasesAsync(cancel).ConfigureAwait(false), cancel).ConfigureAwait(false)
-                : await known.RefreshAsync(timeline, cancel).ConfigureAwait(false);
+            var tip = FollowReports(known) ?? await ListAsync(timeline, known, cancel).ConfigureAwait(false);
             var root = tip.Newest?.Index > source.Root.AppliedIndex ? await source.ReadLinearizableAsync(cancel).ConfigureAwait(false) : source.Root;
             if (root is null)
             {
@@ -66,6 +86,51 @@ internal sealed class LogUploader(BackupSource source)
 
             (known, name) = (null, await FindNewestAsync(name with { Number = name.Number + 1 }, cancel).ConfigureAwait(false));
         }
+    }
+
+    /// <summary>Keeps a forgotten flag from publishing the store. The failure also stops this member's bases.</summary>
+    private void RequireKeyIfOthersEncrypt()
+    {
+        if (source.Key != BackupKeys.NoKey)
+        {
+            return;
+        }
+
+        var now = source.Now;
+        var keys = source.Peers.Current(now).Select(static report => report.Key).OfType<uint>().ToList();
+        var isBaseEncrypted = _tip?.Base is { Segments.Key: not BackupKeys.NoKey };
+        var awaitsReports = keys.Count == 0 && source.Root.Members.Count > 1 && now.Since(_started) < PeerBackups.Lifetime;
+        if (keys.Exists(static key => key != BackupKeys.NoKey) || (isBaseEncrypted && awaitsReports))
+        {
+            throw new InvalidDataException("this member uploads nothing, because other members encrypt the backup: give it the same --backup-key-file");
+        }
+    }
+
+    /// <returns>Null if a listing is due.</returns>
+    private TimelineTip? FollowReports(TimelineTip? known)
+    {
+        var now = source.Now;
+        var wasListedRecently = _listed is { } listed && now.Since(listed) < source.Settings.UploadInterval * ListingIntervals;
+        if (known is null || !wasListedRecently)
+        {
+            return null;
+        }
+
+        var followed = source.Peers.Follow(known, source.Self, now);
+        return _turn.HasStalled(followed?.Tail, now) ? null : followed;
+    }
+
+    private async Task<TimelineTip> ListAsync(Timeline timeline, TimelineTip? known, CancellationToken cancel)
+    {
+        _listed = source.Now;
+        if (known is not null)
+        {
+            return await known.RefreshAsync(timeline, cancel).ConfigureAwait(false);
+        }
+
+        _uploads = [];
+        var bases = await timeline.ListBasesAsync(cancel).ConfigureAwait(false);
+        return await TimelineTip.ReadAsync(timeline, bases, cancel).ConfigureAwait(false);
     }
 
     /// <summary>Finds the lineage's timeline with the highest number, which is at least that of <paramref name="least"/>.</summary>
@@ -92,15 +157,19 @@ internal sealed class LogUploader(BackupSource source)
         }
 
         var hasGap = tip.Newest is not null && first > uploaded + 1;
-        if (isLast ? hasGap || tip.Newest is null : !_turn.IsMine(tip.Tail, root.Members, canContinue: !hasGap, source.Now))
+        var followsNoState = hasGap || tip.Newest is null;
+        var mayUpload = isLast ? !followsNoState : _turn.IsMine(tip.Tail, root.Members, canContinue: !hasGap, source.Now);
+        if (!mayUpload)
         {
             return false;
         }
 
         // Entries before the next base are of no use if they follow no state. The last one is uploaded to show which member continues.
-        var (next, previous) = hasGap || tip.Newest is null ? (last, "") : (uploaded + 1, tip.Tail?.Name ?? tip.Base!.Name);
+        var (next, previous) = followsNoState ? (last, "") : (uploaded + 1, tip.Tail?.Name ?? tip.Base!.Name);
         while (next <= last && await UploadAsync(timeline, root, next, last, previous, cancel).ConfigureAwait(false) is { } log)
         {
+            var inRow = _uploads is [.., var before] && before == tip.Tail ? _uploads : [];
+            _uploads = [.. inRow.TakeLast(ReportedUploads - 1), log];
             _tip = tip = tip.With(log);
             source.Log.Trim(log.Last.Index);
             (next, previous) = (log.Last.Index + 1, log.Name);

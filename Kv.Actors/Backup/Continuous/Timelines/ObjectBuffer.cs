@@ -11,7 +11,6 @@ internal sealed class ObjectBuffer(int capacity) : IDisposable
     /// <summary>The size of the payload; at first the capacity.</summary>
     public int Length { get; set; } = capacity;
 
-    /// <summary>The payload.</summary>
     public Span<byte> Payload => _array.AsSpan(ObjectEnvelope.HeaderBytes, Length);
 
     /// <summary>The payload in its envelope.</summary>

@@ -18,7 +18,6 @@ internal sealed class ScratchDirectory : UnsyncedDisk, IDisposable
         Clear(disk, path);
     }
 
-    /// <summary>The directory.</summary>
     public string Path { get; }
 
     /// <summary>Returns the directory that a restore of a member uses.</summary>

@@ -11,6 +11,9 @@ namespace Kv.Actors.ContinuousBackups;
 /// <param name="Executor">Runs checksums, encryption and parsing.</param>
 internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKeys Keys, BackgroundExecutor Executor)
 {
+    /// <summary>Why an archived object cannot be used, and what helps.</summary>
+    public const string Archived = "it is archived. Restore it to a storage class that can be read, and exclude the backup from the lifecycle rule";
+
     /// <summary>Limits of the objects that are downloaded ahead of their reader.</summary>
     private const int MaxReads = 16, MaxReadBytes = 48 << 20;
 
@@ -47,10 +50,31 @@ internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKey
             .OfType<LogObject>(),
     ];
 
-    /// <summary>Lists the parts of the segments in a folder, each with the size of its payload.</summary>
-    public async Task<Dictionary<string, long>> ListPartsAsync(SegmentFolder folder, CancellationToken cancel) =>
-        (await ListAsync(folder.Path, "", cancel).ConfigureAwait(false))
-            .ToDictionary(static entry => entry.Name, static entry => entry.Bytes - ObjectEnvelope.Overhead);
+    /// <summary>Lists checks, oldest first.</summary>
+    /// <param name="after">Only names above this one; empty for all.</param>
+    public async Task<List<CheckObject>> ListChecksAsync(string after, CancellationToken cancel)
+    {
+        var entries = await ListAsync(BackupNames.Checks, after, cancel).ConfigureAwait(false);
+        return [.. entries.Select(static entry => CheckObject.TryParse(entry.Name)).OfType<CheckObject>()];
+    }
+
+    /// <summary>Returns the sizes of the payloads of listed objects, by name. It leaves out archived objects.</summary>
+    public static Dictionary<string, long> ReadableSizes(IEnumerable<ObjectEntry> entries) =>
+        entries.Where(static entry => !entry.IsArchived).ToDictionary(static entry => entry.Name, static entry => entry.Bytes - ObjectEnvelope.Overhead);
+
+    /// <summary>Says why the listing of a segment's part shows that it cannot be used; null if it does not.</summary>
+    /// <param name="listed">Null if it is not listed.</param>
+    public static string? WhyUnusable(SegmentPart part, ObjectEntry? listed)
+    {
+        var expected = part.Bytes + ObjectEnvelope.Overhead;
+        return listed switch
+        {
+            null => "it is missing",
+            { Bytes: var bytes } when bytes != expected => FormattableString.Invariant($"it has {bytes} bytes instead of {expected}"),
+            { IsArchived: true } => Archived,
+            _ => null,
+        };
+    }
 
     /// <summary>Reads and parses a base.</summary>
     public Task<BaseContent> ReadAsync(BaseObject stored, CancellationToken cancel) =>
@@ -60,8 +84,28 @@ internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKey
     public Task<LogContent> ReadAsync(LogObject stored, CancellationToken cancel) =>
         ReadAsync(stored.Name, payload => new LogContent(payload.Span, stored.First), cancel);
 
-    /// <summary>Reads a part of a segment, only to verify it.</summary>
-    public Task VerifyAsync(SegmentPart part, CancellationToken cancel) => ReadAsync(part.Name, static payload => payload.Length, cancel);
+    /// <summary>Reads and parses a check; null if it is unusable, which says nothing about the backup.</summary>
+    public async Task<BackupCheck?> TryReadAsync(CheckObject stored, CancellationToken cancel)
+    {
+        try
+        {
+            return await ReadAsync(stored.Name, static payload => BackupCheck.Parse(payload.Span), cancel).ConfigureAwait(false);
+        }
+        catch (UnusableObjectException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Reads the newest check; null if there is none, or if it is unusable.</summary>
+    public async Task<BackupCheck?> ReadNewestCheckAsync(CancellationToken cancel)
+    {
+        var checks = await ListChecksAsync("", cancel).ConfigureAwait(false);
+        return checks is [.., var newest] ? await TryReadAsync(newest, cancel).ConfigureAwait(false) : null;
+    }
+
+    /// <summary>Reads an object, only to verify that it can be decrypted and has the right checksum.</summary>
+    public Task VerifyAsync(string name, CancellationToken cancel) => ReadAsync(name, static payload => payload.Length, cancel);
 
     /// <summary>Reads the verified payloads of objects in order, and downloads the next ones meanwhile.</summary>
     /// <param name="describe">Returns an object's name and its approximate size.</param>
@@ -106,7 +150,6 @@ internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKey
         return Store.PutAsync(FullName(name), buffer.Whole, cancel);
     }
 
-    /// <summary>Deletes objects.</summary>
     public Task DeleteAsync(IEnumerable<string> names, CancellationToken cancel) =>
         names.Select(FullName).ToList() is { Count: > 0 } all ? Store.DeleteAsync(all, cancel) : Task.CompletedTask;
 
@@ -124,6 +167,10 @@ internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKey
             try
             {
                 return await Store.GetAsync(FullName(name), cancel).ConfigureAwait(false);
+            }
+            catch (ArchivedObjectException archived)
+            {
+                throw Unusable(name, Archived, archived);
             }
             catch (IOException) when (attempt < MaxAttempts)
             {

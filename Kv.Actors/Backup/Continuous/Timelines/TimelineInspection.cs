@@ -1,4 +1,5 @@
 using Kv.Persistence.Io;
+using Kv.Persistence.Objects;
 using static System.FormattableString;
 
 namespace Kv.Actors.ContinuousBackups;
@@ -15,15 +16,18 @@ internal sealed class TimelineInspection(Timeline timeline)
     private List<BaseObject> _bases = [];
     private List<LogObject> _log = [];
     private BaseContent? _newestBase;
+    private BackupCheck? _check;
     private long _baseBytes;
 
-    /// <summary>Reads the names and the manifests. This finds missing objects and segments of the wrong size, but no other damage.</summary>
+    /// <summary>Reads names and manifests. It finds missing and archived objects, segments of the wrong size, and damage that the cluster knows.</summary>
     /// <exception cref="IOException">The store has failed.</exception>
     public async Task<TimelineReport> ListAsync(CancellationToken cancel)
     {
-        await ReadListingAsync(cancel).ConfigureAwait(false);
+        var archived = await ReadListingAsync(cancel).ConfigureAwait(false);
+        archived.ForEach(name => Note(timeline.Unusable(name, Timeline.Archived)));
         await ForgetExpiredAsync(cancel).ConfigureAwait(false);
-        return await ReportAsync(FindRanges(_bases), cancel).ConfigureAwait(false);
+        var report = await ReportAsync(FindRanges(_bases), cancel).ConfigureAwait(false);
+        return _check?.Problem is { } problem ? report with { Problems = [.. report.Problems, $"the cluster's last check has failed: {problem}"] } : report;
     }
 
     /// <summary>Also downloads and verifies the segments and the log, and replays the newest range from its last base.</summary>
@@ -32,7 +36,8 @@ internal sealed class TimelineInspection(Timeline timeline)
     public async Task<TimelineReport> VerifyAsync(IDisk disk, string scratch, CancellationToken cancel)
     {
         await ReadListingAsync(cancel).ConfigureAwait(false);
-        await CheckAllAsync(_parts.Values.SelectMany(static parts => parts).Distinct(), part => timeline.VerifyAsync(part, cancel)).ConfigureAwait(false);
+        var parts = _parts.Values.SelectMany(static parts => parts).Distinct();
+        await CheckAllAsync(parts, part => timeline.VerifyAsync(part.Name, cancel)).ConfigureAwait(false);
         if (_bases.Find(HasKey) is { } first)
         {
             await CheckAllAsync(_log.Where(log => log.Last.Index > first.Position.Index), log => timeline.ReadAsync(log, cancel)).ConfigureAwait(false);
@@ -57,15 +62,18 @@ internal sealed class TimelineInspection(Timeline timeline)
 
     private void Note(UnusableObjectException unusable) => _unusable.TryAdd(unusable.Name, unusable.Message);
 
-    /// <summary>Lists the bases first, because a base is uploaded after its segments.</summary>
-    private async Task ReadListingAsync(CancellationToken cancel)
+    /// <summary>Lists the checks first and then the bases, because each is uploaded after the objects that it refers to.</summary>
+    /// <returns>The names of archived objects. Only a download shows whether the operator has made them readable again.</returns>
+    private async Task<List<string>> ReadListingAsync(CancellationToken cancel)
     {
+        _check = await timeline.ReadNewestCheckAsync(cancel).ConfigureAwait(false);
         var manifests = await timeline.ListAsync(BackupNames.Bases, "", cancel).ConfigureAwait(false);
         var segments = await timeline.ListAsync(BackupNames.Segments, "", cancel).ConfigureAwait(false);
-        _log = await timeline.ListLogAsync("", cancel).ConfigureAwait(false);
+        var log = await timeline.ListAsync(BackupNames.Log, "", cancel).ConfigureAwait(false);
+        _log = [.. log.Select(static entry => LogObject.TryParse(entry.Name, entry.Bytes)).OfType<LogObject>()];
         _bases = [.. manifests.Select(static entry => BaseObject.TryParse(entry.Name)).OfType<BaseObject>()];
         _baseBytes = manifests.Concat(segments).Sum(static entry => entry.Bytes);
-        var sizes = segments.ToDictionary(static entry => entry.Name, static entry => entry.Bytes);
+        var listed = segments.ToDictionary(static entry => entry.Name);
         foreach (var stored in _bases.Where(HasKey))
         {
             if (await TryReadAsync(timeline.ReadAsync(stored, cancel)).ConfigureAwait(false) is { } content)
@@ -76,12 +84,14 @@ internal sealed class TimelineInspection(Timeline timeline)
 
         foreach (var part in _parts.Values.SelectMany(static parts => parts))
         {
-            var (exists, expected) = (sizes.TryGetValue(part.Name, out var bytes), part.Bytes + ObjectEnvelope.Overhead);
-            if (bytes != expected)
+            ObjectEntry? entry = listed.TryGetValue(part.Name, out var found) ? found : null;
+            if (Timeline.WhyUnusable(part, entry) is { } reason and not Timeline.Archived)
             {
-                Note(timeline.Unusable(part.Name, exists ? Invariant($"it has {bytes} bytes instead of {expected}") : "it is missing"));
+                Note(timeline.Unusable(part.Name, reason));
             }
         }
+
+        return [.. manifests.Concat(segments).Concat(log).Where(static entry => entry.IsArchived).Select(static entry => entry.Name)];
     }
 
     private async Task<T?> TryReadAsync<T>(Task<T> read)
@@ -165,15 +175,29 @@ internal sealed class TimelineInspection(Timeline timeline)
         }
 
         var keys = _bases.Select(static stored => stored.Segments.Key).Distinct().ToList();
-        var problems = keys.Where(key => !timeline.Keys.Has(key)).Select(DescribeMissingKey).Concat(_unusable.Values.Order(StringComparer.Ordinal));
+        var problems = keys.Where(key => !timeline.Keys.Has(key)).Select(DescribeMissingKey).Concat(DescribeUnusable());
         problems = _bases.Count == 0 && _log.Count > 0 ? problems.Append(TimelineChoice.WhyNoBase(timeline)) : problems;
         return new TimelineReport(timeline.Name, timeline.Location, ranges, [.. problems])
         {
             NewestBase = _newestBase,
             Keys = keys,
+            Verified = _check?.Verified is { } verified && found.Exists(range => Contains(range, verified.Position)) ? verified : null,
+            NotDeleted = _check?.NotDeleted,
             Bases = (_bases.Count, _baseBytes),
             Log = (_log.Count, _log.Sum(static log => log.Bytes)),
         };
+    }
+
+    private static bool Contains(BackupRange range, BackupPosition position) => range.Start.Index <= position.Index && position.Index <= range.End.Index;
+
+    /// <summary>Returns a sentence for each unusable object, but only one for all archived ones, of which a lifecycle rule leaves thousands.</summary>
+    private List<string> DescribeUnusable()
+    {
+        var sentences = _unusable.Values.Order(StringComparer.Ordinal);
+        var byCause = sentences.ToLookup(static sentence => sentence.EndsWith(Timeline.Archived, StringComparison.Ordinal));
+        var archived = byCause[true].ToList();
+        List<string> summary = archived.Count > 1 ? [Invariant($"{archived[0]}. The same holds for {archived.Count - 1} more")] : archived;
+        return [.. byCause[false], .. summary];
     }
 
     /// <summary>Explains the end of a range. If the object after a gap names its predecessor, that has existed, and is noted as missing.</summary>

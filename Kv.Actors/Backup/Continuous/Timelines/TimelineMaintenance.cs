@@ -1,4 +1,3 @@
-using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.State;
@@ -13,52 +12,88 @@ internal sealed record MaintenanceResult(TimelineTip Tip, IReadOnlyList<string> 
     /// <summary>Why a base was uploaded, and its bytes; null if none was.</summary>
     public (BaseReason Reason, long Bytes)? Uploaded { get; init; }
 
-    /// <summary>Why expired objects could not be deleted; null if they could, or if none were due.</summary>
+    /// <summary>The damage that this base has repaired; null for none.</summary>
+    public string? Repaired { get; init; }
+
+    /// <summary>Why this member could not restore the newest point; null if no reason is known.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>Whether objects remain to be read, so that the next run should follow soon.</summary>
+    public bool IsUnfinished { get; init; }
+
+    /// <summary>Why expired objects were not deleted at the last attempt; null if they were, or if none were due.</summary>
     public string? NotDeleted { get; init; }
 }
 
-/// <summary>The slow work on a timeline, which must not delay the log: checking the newest base, uploading the next one, and retention.</summary>
+/// <summary>The slow work on a timeline, which must not delay the log: verifying the newest point, uploading the next base, and retention.</summary>
 /// <remarks>One run at a time; <see cref="IsBaseDue"/> must not be called during a run.</remarks>
-internal sealed class TimelineMaintenance(BackupSource source)
+internal sealed class TimelineMaintenance
 {
     private const int SweepsPerBaseInterval = 6;
 
     /// <summary>Upload intervals without a new segment after which the first member takes over a missing base, and the delay of each further member.</summary>
     private const int AbandonedIntervals = 15, IntervalsPerMember = 8;
 
-    private readonly TimelineRetention _retention = new(source.Settings, source.Self);
-    private (string Base, MemberSet Members, SegmentPart[] Parts)? _newest;
-    private Dictionary<string, long> _ownParts = [];
-    private SegmentFolder _ownFolder;
-    private bool _isUnusable;
+    private readonly BackupSource _source;
+    private readonly TimelineRetention _retention;
+    private readonly TimelineSurvey _survey;
+    private readonly TimelineVerifier _verifier;
+    private bool _isDamaged, _hasOtherKey, _hasTriedBase;
+    private string? _notDeleted;
+    private TimelineName? _withBase;
     private MonotonicTime? _swept;
     private (int Parts, MonotonicTime Since)? _withoutBase;
 
+    public TimelineMaintenance(BackupSource source)
+    {
+        _source = source;
+        _retention = new TimelineRetention(source.Settings, source.Self);
+        _survey = new TimelineSurvey(source.Self);
+        _verifier = new TimelineVerifier(source, _survey);
+    }
+
     /// <summary>Whether a run would probably upload a base. It makes no request.</summary>
-    public bool IsBaseDue(TimelineTip tip) => WhyDue(tip, source.Root) is not null;
+    public bool IsBaseDue(TimelineTip tip) => WhyDue(tip, _source.Root) is not null;
 
     /// <summary>Lists the timeline again, and does the work that is due.</summary>
     /// <exception cref="IOException">The store or the member's disk has failed.</exception>
     /// <exception cref="InvalidDataException">The key file cannot be used.</exception>
     public async Task<MaintenanceResult> RunAsync(TimelineName name, CancellationToken cancel)
     {
-        var timeline = await source.OpenAsync(name, cancel).ConfigureAwait(false);
-        var names = await Timeline.ListAsync(source.Store, cancel).ConfigureAwait(false);
-        var (tip, root) = (await SurveyAsync(timeline, cancel).ConfigureAwait(false), source.Root);
+        var timeline = await _source.OpenAsync(name, cancel).ConfigureAwait(false);
+        var names = await Timeline.ListAsync(_source.Store, cancel).ConfigureAwait(false);
+        var point = await SurveyAsync(timeline, cancel).ConfigureAwait(false);
+        var root = _source.Root;
         var unrelated = names.Where(other => other.Cluster == name.Cluster && other != name && !root.Lineage.Ancestors.Contains(other.Lineage));
-        var result = new MaintenanceResult(tip, [.. unrelated.Select(other => (timeline with { Name = other }).Location)]);
-        if (tip.Contradicts(root) || IsSuspect(root))
+        var result = new MaintenanceResult(point.Tip, [.. unrelated.Select(other => (timeline with { Name = other }).Location)]) { Problem = point.Problem };
+        if (point.Tip.Contradicts(root))
         {
             return result;
         }
 
-        if (WhyDue(tip, root) is { } reason)
+        // A due base comes first, because it replaces objects that would be read. But bases that keep failing, or are always due, must not prevent the reads.
+        var reason = WhyDue(point.Tip, root);
+        var isBaseFirst = reason is not null && !_hasTriedBase;
+        _hasTriedBase = false;
+        if (!isBaseFirst)
         {
-            var (_, bytes) = await new BaseUploader(source, timeline).UploadAsync(cancel).ConfigureAwait(false);
-            result = result with { Tip = await SurveyAsync(timeline, cancel).ConfigureAwait(false), Uploaded = (reason, bytes) };
+            var verified = await _verifier.RunAsync(timeline, point, _notDeleted, cancel).ConfigureAwait(false);
+            _isDamaged |= verified.Damage is not null;
+            result = result with { Problem = point.Problem ?? verified.Damage, IsUnfinished = !verified.IsFinished };
         }
 
-        return result with { NotDeleted = await SweepAsync(timeline, result.Tip, cancel).ConfigureAwait(false) };
+        if (reason is { } due)
+        {
+            _hasTriedBase = true;
+            var loss = due == BaseReason.NoBase && _withBase == name ? $"all bases of {timeline.Location} were deleted" : null;
+            var damage = _isDamaged ? result.Problem : loss;
+            var bytes = await new BaseUploader(_source, timeline, _survey.Unreadable).UploadAsync(cancel).ConfigureAwait(false);
+            var after = await SurveyAsync(timeline, cancel).ConfigureAwait(false);
+            result = result with { Tip = after.Tip, Uploaded = (due, bytes), Repaired = damage, Problem = after.Problem, IsUnfinished = true };
+        }
+
+        await SweepIfDueAsync(timeline, result.Tip, cancel).ConfigureAwait(false);
+        return result with { NotDeleted = _notDeleted };
     }
 
     /// <summary>While members disagree about the data, a checkpoint may have the wrong version, and older bases may be the only right one.</summary>
@@ -66,71 +101,75 @@ internal sealed class TimelineMaintenance(BackupSource source)
 
     private BaseReason? WhyDue(TimelineTip tip, StoreRoot root)
     {
-        var segments = source.Member.Checkpoints.Segments.Newest;
-        var unsaved = Math.Max(0, root.Kv.Stats.RecordBytes - segments.Sum(static segment => segment.LiveWeight));
-        var patience = AbandonedIntervals + (IntervalsPerMember * root.Members.All.Count(member => member.Id.Value < source.Self.Value));
-        var schedule = new BaseSchedule(source.Self, source.Settings.BaseInterval, tip)
+        var rank = root.Members.All.Count(member => member.Id.Value < _source.Self.Value);
+        var patience = _source.Settings.UploadInterval * (AbandonedIntervals + (IntervalsPerMember * rank));
+        var schedule = new BaseSchedule(_source.Self, _source.Settings.BaseInterval, tip)
         {
-            IsUnusable = _isUnusable,
-            IsAbandoned = _withoutBase is { } waiting && source.Now.Since(waiting.Since) >= source.Settings.UploadInterval * patience,
-            BaseMembers = _newest?.Members,
-            MissingBytes = tip.LogBytes < BaseSchedule.MinLogBytes
-                ? 0
-                : unsaved + segments.SelectMany(_ownFolder.PartsOf).Where(part => !_ownParts.ContainsKey(part.Name)).Sum(static part => (long)part.Bytes),
+            IsDamaged = _isDamaged,
+            HasOtherKey = _hasOtherKey,
+            IsAbandoned = _withoutBase is { } waiting && _source.Now.Since(waiting.Since) >= patience,
+            BaseMembers = _survey.BaseMembers,
+            MissingBytes = tip.LogBytes < BaseSchedule.MinLogBytes ? 0 : CountMissingBytes(root),
         };
-        return IsSuspect(root) ? null : schedule.WhyDue(root.AppliedIndex, root.Members, source.Time);
+        return IsSuspect(root) ? null : schedule.WhyDue(root.AppliedIndex, root.Members, _source.Time);
     }
 
-    /// <summary>Lists the end of the timeline, and checks that the objects of its newest base exist.</summary>
-    private async Task<TimelineTip> SurveyAsync(Timeline timeline, CancellationToken cancel)
+    private long CountMissingBytes(StoreRoot root)
     {
-        var tip = await TimelineTip.ReadAsync(timeline, await timeline.ListBasesAsync(cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
-        _ownFolder = new SegmentFolder(source.Self, timeline.Keys.Current);
-        _ownParts = await timeline.ListPartsAsync(_ownFolder, cancel).ConfigureAwait(false);
-        _isUnusable = tip.Base is { } newest
-            && (newest.Segments.Key != timeline.Keys.Current || !await IsCompleteAsync(timeline, newest, cancel).ConfigureAwait(false));
-        int? parts = tip.NeedsBase ? (await timeline.ListAsync(BackupNames.Segments, "", cancel).ConfigureAwait(false)).Count : null;
-        _withoutBase = parts is null ? null : parts == _withoutBase?.Parts ? _withoutBase : (parts.Value, source.Now);
-        return tip;
+        var segments = _source.Member.Checkpoints.Segments.Newest;
+        var unsaved = Math.Max(0, root.Kv.Stats.RecordBytes - segments.Sum(static segment => segment.LiveWeight));
+        var missing = segments.SelectMany(_survey.OwnFolder.PartsOf).Where(part => !_survey.OwnParts.ContainsKey(part.Name));
+        return unsaved + missing.Sum(static part => (long)part.Bytes);
     }
 
-    private async Task<bool> IsCompleteAsync(Timeline timeline, BaseObject newest, CancellationToken cancel)
+    /// <summary>Lists the newest point, and compares it with what was known before the listing: the newest check, and the other members' reports.</summary>
+    private async Task<NewestPoint> SurveyAsync(Timeline timeline, CancellationToken cancel)
     {
-        if (_newest?.Base != newest.Name)
+        var reports = _source.Peers.Current(_source.Now);
+        var check = await _verifier.FindNewestAsync(timeline, cancel).ConfigureAwait(false);
+        var point = await _survey.RunAsync(timeline, cancel).ConfigureAwait(false);
+        _verifier.Compare(check, point);
+        _source.Peers.Compare(reports, point);
+        _isDamaged = point.Damage is not null;
+        _withBase = point.Tip.Base is null ? _withBase : timeline.Name;
+        _hasOtherKey = point.Tip.Base is { } newest && newest.Segments.Key != timeline.Keys.Current;
+        if (!point.Tip.NeedsBase && !_isDamaged)
         {
-            try
-            {
-                var content = await timeline.ReadAsync(newest, cancel).ConfigureAwait(false);
-                _newest = (newest.Name, content.Members, [.. content.Segments.SelectMany(newest.Segments.PartsOf)]);
-            }
-            catch (UnusableObjectException)
-            {
-                return false;
-            }
+            _withoutBase = null;
+            return point;
         }
 
-        var stored = newest.Segments == _ownFolder ? _ownParts : await timeline.ListPartsAsync(newest.Segments, cancel).ConfigureAwait(false);
-        return _newest.Value.Parts.All(part => stored.GetValueOrDefault(part.Name) == part.Bytes);
+        var parts = await timeline.ListAsync(BackupNames.Segments, "", cancel).ConfigureAwait(false);
+        if (parts.Count != _withoutBase?.Parts)
+        {
+            _withoutBase = (parts.Count, _source.Now);
+        }
+
+        return point;
     }
 
-    /// <returns>The reason if it has failed. Credentials that may not delete are no reason to report the backup as failed.</returns>
-    private async Task<string?> SweepAsync(Timeline timeline, TimelineTip tip, CancellationToken cancel)
+    /// <summary>Credentials that may not delete are no reason to report the backup as failed, so a failure is only recorded.</summary>
+    private async Task SweepIfDueAsync(Timeline timeline, TimelineTip tip, CancellationToken cancel)
     {
         // While a base is missing, unused segments may be the part of it that has arrived.
-        if (tip.NeedsBase || _isUnusable || (_swept is { } swept && source.Now.Since(swept) < source.Settings.BaseInterval / SweepsPerBaseInterval))
+        var awaitsBase = tip.NeedsBase || _isDamaged || _hasOtherKey;
+        var isTooEarly = _swept is { } swept && _source.Now.Since(swept) < _source.Settings.BaseInterval / SweepsPerBaseInterval;
+
+        // An attempt that has failed is repeated at each run, so that a short outage is not reported for an hour.
+        if (awaitsBase || IsSuspect(_source.Root) || (isTooEarly && _notDeleted is null))
         {
-            return null;
+            return;
         }
 
-        _swept = source.Now;
+        _swept = _source.Now;
         try
         {
-            await _retention.SweepAsync(timeline, tip.Tail?.Member == source.Self, source.Root.Members, source.Time, cancel).ConfigureAwait(false);
-            return null;
+            var uploadsLog = tip.Tail?.Member == _source.Self;
+            _notDeleted = await _retention.SweepAsync(timeline, uploadsLog, _source.Root.Members, _source.Time, cancel).ConfigureAwait(false);
         }
         catch (IOException failure)
         {
-            return failure.Message;
+            _notDeleted = failure.Message;
         }
     }
 }

@@ -18,6 +18,12 @@ internal sealed record TimelineReport(TimelineName Name, string Location, IReadO
     /// <summary>The number and the size of the log objects.</summary>
     public (int Count, long Bytes) Log { get; init; }
 
+    /// <summary>The newest point that the cluster has read back; null if there is none, or if it is in none of the ranges.</summary>
+    public VerifiedPoint? Verified { get; init; }
+
+    /// <summary>Why the cluster does not delete expired objects; null if no reason is known.</summary>
+    public string? NotDeleted { get; init; }
+
     /// <summary>The state that the newest range was replayed to; null if it was not.</summary>
     public (long Revision, long Keys)? Replayed { get; init; }
 

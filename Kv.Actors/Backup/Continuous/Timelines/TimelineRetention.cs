@@ -27,25 +27,41 @@ internal sealed class TimelineRetention(ContinuousBackupSettings settings, NodeI
         }
 
         var start = time - (long)settings.Retention.TotalMilliseconds;
-        var last = bases.TakeWhile(stored => stored.Position.Time <= start || stored.Position.Time > time).ToList()
-            .FindLastIndex(stored => stored.Position.Time <= start);
-        return (int)Math.Max(0, Math.Min(last, bases.Count - 1 - Math.Floor(settings.Retention / settings.BaseInterval)));
+        var outsidePeriod = bases.TakeWhile(stored => stored.Position.Time <= start || stored.Position.Time > time).ToList();
+        var expiredByAge = outsidePeriod.FindLastIndex(stored => stored.Position.Time <= start);
+        var basesPerPeriod = Math.Floor(settings.Retention / settings.BaseInterval);
+        var expiredByCount = bases.Count - 1 - basesPerPeriod;
+        return (int)Math.Max(0, Math.Min(expiredByAge, expiredByCount));
     }
 
     /// <summary>Deletes expired objects and unused segments. It must not run while this member uploads a base.</summary>
     /// <param name="uploadsLog">Whether this member uploads the log. That member also deletes bases, log objects and the segments of removed members.</param>
     /// <param name="time">In milliseconds since 1970.</param>
+    /// <returns>Why expired bases were kept; null if none was.</returns>
     /// <exception cref="IOException">The store has failed.</exception>
-    public async Task SweepAsync(Timeline timeline, bool uploadsLog, MemberSet members, long time, CancellationToken cancel)
+    public async Task<string?> SweepAsync(Timeline timeline, bool uploadsLog, MemberSet members, long time, CancellationToken cancel)
     {
         var parts = await timeline.ListAsync(BackupNames.Segments, "", cancel).ConfigureAwait(false);
         var bases = await timeline.ListBasesAsync(cancel).ConfigureAwait(false);
+        string? whyKept = null;
         if (uploadsLog && bases.Count > 0)
         {
             var expired = CountExpired(bases, settings, time);
-            var sizes = parts.ToDictionary(static part => part.Name, static part => part.Bytes - ObjectEnvelope.Overhead);
-            while (expired > 0 && !await IsCompleteAsync(timeline, bases[expired], sizes, cancel).ConfigureAwait(false))
+            var sizes = Timeline.ReadableSizes(parts);
+            while (expired > 0)
             {
+                var isOldestKeptComplete = await IsCompleteAsync(timeline, bases[expired], sizes, cancel).ConfigureAwait(false);
+                if (isOldestKeptComplete)
+                {
+                    break;
+                }
+
+                // Without its key, a base is only waiting for its own expiry after a change of keys.
+                if (timeline.Keys.Has(bases[expired].Segments.Key))
+                {
+                    whyKept ??= $"{timeline.Location}/{bases[expired].Name} is incomplete, damaged or archived, so the bases before it are kept";
+                }
+
                 expired--;
             }
 
@@ -53,14 +69,29 @@ internal sealed class TimelineRetention(ContinuousBackupSettings settings, NodeI
             await timeline.DeleteAsync(bases.Take(expired).Select(static stored => stored.Name), cancel).ConfigureAwait(false);
             bases.RemoveRange(0, expired);
             await DeleteLogBeforeAsync(timeline, bases[0], cancel).ConfigureAwait(false);
+            await DeleteOldChecksAsync(timeline, time, cancel).ConfigureAwait(false);
         }
 
         foreach (var folder in parts.GroupBy(static part => SegmentFolder.Of(part.Name), static part => part.Name))
         {
-            if (folder.Key is { } owned
-                && (owned.Member == self
-                    || (uploadsLog && members.WasRemoved(owned.Member) && await IsLongGoneAsync(timeline, owned.Member, bases, cancel).ConfigureAwait(false)))
-                && await FindUsedAsync(timeline, bases.Where(stored => stored.Segments == owned), cancel).ConfigureAwait(false) is { } used)
+            if (folder.Key is not { } owned)
+            {
+                continue;
+            }
+
+            var maySweep = owned.Member == self;
+            if (!maySweep && uploadsLog && members.WasRemoved(owned.Member))
+            {
+                maySweep = await IsLongGoneAsync(timeline, owned.Member, bases, cancel).ConfigureAwait(false);
+            }
+
+            if (!maySweep)
+            {
+                continue;
+            }
+
+            var used = await FindUsedAsync(timeline, bases.Where(stored => stored.Segments == owned), cancel).ConfigureAwait(false);
+            if (used is not null)
             {
                 await timeline.DeleteAsync(folder.Where(name => !used.Contains(name)), cancel).ConfigureAwait(false);
             }
@@ -70,11 +101,21 @@ internal sealed class TimelineRetention(ContinuousBackupSettings settings, NodeI
         {
             _segmentsOfBase.Remove(deleted);
         }
+
+        return whyKept;
     }
 
     /// <summary>Whether a member was removed before the oldest base. One that was removed recently may not know it, and still be uploading a base.</summary>
-    private static async Task<bool> IsLongGoneAsync(Timeline timeline, NodeId member, List<BaseObject> bases, CancellationToken cancel) =>
-        bases is [var oldest, ..] && (await timeline.ReadAsync(oldest, cancel).ConfigureAwait(false)).Members.WasRemoved(member);
+    private static async Task<bool> IsLongGoneAsync(Timeline timeline, NodeId member, List<BaseObject> bases, CancellationToken cancel)
+    {
+        if (bases.Count == 0)
+        {
+            return false;
+        }
+
+        var oldest = await timeline.ReadAsync(bases[0], cancel).ConfigureAwait(false);
+        return oldest.Members.WasRemoved(member);
+    }
 
     private async Task DeleteLogBeforeAsync(Timeline timeline, BaseObject oldest, CancellationToken cancel)
     {
@@ -87,11 +128,30 @@ internal sealed class TimelineRetention(ContinuousBackupSettings settings, NodeI
         }
     }
 
+    /// <summary>Checks stay as long as other objects, although only the newest is used: a bucket with a lock refuses to delete younger ones.</summary>
+    private async Task DeleteOldChecksAsync(Timeline timeline, long time, CancellationToken cancel)
+    {
+        if (settings.Retention == TimeSpan.Zero)
+        {
+            return;
+        }
+
+        var checks = await timeline.ListChecksAsync("", cancel).ConfigureAwait(false);
+        var expired = checks.SkipLast(1).Where(check => Math.Abs(time - check.Time) > settings.Retention.TotalMilliseconds);
+        await timeline.DeleteAsync(expired.Select(static check => check.Name), cancel).ConfigureAwait(false);
+    }
+
     private async Task<bool> IsCompleteAsync(Timeline timeline, BaseObject stored, Dictionary<string, long> sizes, CancellationToken cancel)
     {
         _segmentsOfBase.Remove(stored.Name);                   // the manifest may have been damaged since it was read
-        return await ReadSegmentsAsync(timeline, stored, cancel).ConfigureAwait(false) is { } segments
-            && segments.SelectMany(stored.Segments.PartsOf).All(part => sizes.GetValueOrDefault(part.Name) == part.Bytes);
+        var segments = await ReadSegmentsAsync(timeline, stored, cancel).ConfigureAwait(false);
+        if (segments is null)
+        {
+            return false;
+        }
+
+        var parts = segments.SelectMany(stored.Segments.PartsOf);
+        return parts.All(part => sizes.GetValueOrDefault(part.Name) == part.Bytes);
     }
 
     /// <returns>The names of the parts that bases list; null if one of them cannot be read.</returns>
@@ -100,7 +160,8 @@ internal sealed class TimelineRetention(ContinuousBackupSettings settings, NodeI
         var used = new HashSet<string>();
         foreach (var stored in bases)
         {
-            if (await ReadSegmentsAsync(timeline, stored, cancel).ConfigureAwait(false) is not { } segments)
+            var segments = await ReadSegmentsAsync(timeline, stored, cancel).ConfigureAwait(false);
+            if (segments is null)
             {
                 return null;
             }
@@ -118,7 +179,8 @@ internal sealed class TimelineRetention(ContinuousBackupSettings settings, NodeI
             if (!_segmentsOfBase.TryGetValue(stored.Name, out var segments))
             {
                 var content = await timeline.ReadAsync(stored, cancel).ConfigureAwait(false);
-                _segmentsOfBase[stored.Name] = segments = [.. content.Segments.Select(static segment => segment with { Dead = DeadRecords.None })];
+                segments = [.. content.Segments.Select(static segment => segment with { Dead = DeadRecords.None })];
+                _segmentsOfBase[stored.Name] = segments;
             }
 
             return segments;

@@ -26,12 +26,18 @@ internal sealed record TimelineTip(TimelineName Timeline, BaseObject? Base)
     public static Task<TimelineTip> ReadAsync(Timeline timeline, IReadOnlyList<BaseObject> bases, CancellationToken cancel) =>
         new TimelineTip(timeline.Name, bases is [.., var newest] ? newest : null).RefreshAsync(timeline, cancel);
 
+    /// <summary>The name after which the next listing begins.</summary>
+    public string ListedUpTo => Tail?.Name ?? (Base is null ? "" : LogObject.NameBefore(Base.Position.Index));
+
     /// <summary>Adds the log objects that were uploaded since. It costs one request, and does not find newer bases.</summary>
     public async Task<TimelineTip> RefreshAsync(Timeline timeline, CancellationToken cancel)
     {
-        var after = Tail?.Name ?? (Base is null ? "" : LogObject.NameBefore(Base.Position.Index));
-        return (await timeline.ListLogAsync(after, cancel).ConfigureAwait(false)).Aggregate(this, static (tip, log) => tip.With(log));
+        var log = await timeline.ListLogAsync(ListedUpTo, cancel).ConfigureAwait(false);
+        return With(log);
     }
+
+    /// <summary>Adds log objects, oldest first.</summary>
+    public TimelineTip With(IEnumerable<LogObject> log) => log.Aggregate(this, static (tip, next) => tip.With(next));
 
     /// <summary>Adds the newest log object.</summary>
     public TimelineTip With(LogObject log) => End is { } end && BackupRange.Continues(log, end)

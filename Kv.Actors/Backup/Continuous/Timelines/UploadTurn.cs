@@ -9,16 +9,19 @@ namespace Kv.Actors.ContinuousBackups;
 /// Raft's leader plays no part, so an election interrupts nothing, and a member that cannot reach the bucket is replaced like one that is down. Two members
 /// that upload at the same time only duplicate entries, and the names of their objects decide which one continues.
 /// </remarks>
-/// <param name="self">This member.</param>
 /// <param name="interval">The time between two uploads.</param>
 internal sealed class UploadTurn(NodeId self, TimeSpan interval)
 {
     private const int MaxPatience = 64;
+
+    /// <summary>The intervals without a new object after which the first member takes over.</summary>
+    private const double TakeoverIntervals = 1.5;
+
     private (string Tail, MonotonicTime Since)? _stalled;
     private bool _hasUploaded;
     private int _patience = 1;
 
-    /// <summary>Decides after a listing at which entries were pending.</summary>
+    /// <summary>Decides after an update of the tip at which entries were pending.</summary>
     /// <param name="tail">The newest log object; null without any.</param>
     /// <param name="canContinue">Whether this member has the next entry. If not, it waits for all others, because its upload would leave a gap.</param>
     public bool IsMine(LogObject? tail, MemberSet members, bool canContinue, MonotonicTime now)
@@ -31,13 +34,27 @@ internal sealed class UploadTurn(NodeId self, TimeSpan interval)
 
         _stalled = _stalled is { } stalled && stalled.Tail == (tail?.Name ?? "") ? stalled : (tail?.Name ?? "", now);
         var rank = members.All.Count(member => member.Id != tail?.Member && member.Id.Value < self.Value);
-        var intervals = members.Count == 1 || (isUploader && canContinue) ? 0
-            : !canContinue ? rank + members.Count + 1.5
-            : tail is null ? rank
-            : (rank + 1.5) * _patience;
+        double intervals;
+        if (members.Count == 1 || (isUploader && canContinue))
+        {
+            intervals = 0;
+        }
+        else if (!canContinue)
+        {
+            intervals = rank + members.Count + TakeoverIntervals;
+        }
+        else
+        {
+            intervals = tail is null ? rank : (rank + TakeoverIntervals) * _patience;
+        }
+
         _hasUploaded = now.Since(_stalled.Value.Since) >= interval * intervals;
         return _hasUploaded;
     }
+
+    /// <summary>Whether entries have been waiting behind an object for so long that a member may take over.</summary>
+    public bool HasStalled(LogObject? tail, MonotonicTime now) =>
+        _stalled is { } stalled && stalled.Tail == tail?.Name && now.Since(stalled.Since) >= interval * TakeoverIntervals;
 
     /// <summary>Records that a request has failed. The uploader may have had the same failure, so the wait for it starts again.</summary>
     public void Failed() => (_stalled, _hasUploaded) = (null, false);

@@ -7,7 +7,6 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
 {
     private Dictionary<string, Entry> _entries = [];
 
-    /// <summary>The directory.</summary>
     public string Directory { get; } = directory.Length > 1 ? directory.TrimEnd('/') : directory;
 
     /// <summary>The files that the last <see cref="Refresh"/> found, by name.</summary>

@@ -12,7 +12,6 @@ namespace Kv.Actors.Backups;
 /// The content is that of <c>etcdctl snapshot save</c>. Single members with the same URLs, such as the default ones, have the same
 /// cluster id; their logs tell them apart.
 /// </remarks>
-/// <param name="Cluster">The cluster's id.</param>
 /// <param name="Taken">When the backup started, in UTC and whole seconds.</param>
 /// <param name="Revision">The store's revision in it.</param>
 /// <param name="Log">Identifies the single member that wrote it; empty for a cluster of several members.</param>
@@ -24,6 +23,9 @@ internal readonly record struct BackupFile(ClusterId Cluster, DateTime Taken, lo
     private const int LogDigits = 8;
 
     private const string Prefix = "kvactors-", Suffix = ".db", TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
+
+    /// <summary><see cref="Taken"/> in Unix milliseconds.</summary>
+    public long TakenMilliseconds => (Taken - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
 
     /// <summary>Name of the file.</summary>
     public string Name =>

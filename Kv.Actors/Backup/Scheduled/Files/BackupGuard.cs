@@ -9,7 +9,6 @@ internal static class BackupGuard
 {
     /// <summary>Returns the name of the member's newest backup; null if it has none. A damaged file counts too: it shows that the cluster has run.</summary>
     /// <param name="settings">The backup settings. The directory may be missing.</param>
-    /// <param name="owner">The member.</param>
     public static BackupFile? Find(IDisk disk, BackupSettings settings, BackupOwner owner)
     {
         if (settings.Directory.Length == 0 || !disk.DirectoryExists(settings.Directory))

@@ -10,7 +10,6 @@ internal sealed record BackupHistory(IReadOnlyList<StoredBackup> Backups)
     /// <summary>The backup with the latest state.</summary>
     public StoredBackup Newest => Backups[0];
 
-    /// <summary>The lineage.</summary>
     public Lineage Lineage => Newest.Lineage;
 
     /// <summary>Groups backups. A lineage comes before those that it replaces, which have fewer ancestors.</summary>
@@ -28,8 +27,9 @@ internal sealed record BackupHistory(IReadOnlyList<StoredBackup> Backups)
         a.Id == b.Id || ((a.Id == 0 || b.Id == 0) && a.Origin == LineageOrigin.Update && b.Origin == LineageOrigin.Update);
 
     /// <summary>Returns a copy of a new lineage that replaces these backups, but no later backups of their lineages.</summary>
-    public static Lineage GiveUp(Lineage lineage, IEnumerable<StoredBackup> backups) =>
-        Of(backups).Aggregate(lineage, static (sum, history) => sum.Replacing(history.Lineage, history.Newest.Revision));
+    /// <param name="seenAt">See <see cref="StoredBackup.ToFork"/>.</param>
+    public static Lineage GiveUp(Lineage lineage, IEnumerable<StoredBackup> backups, long? seenAt = null) =>
+        Of(backups).Aggregate(lineage, (sum, history) => sum.Replacing(history.Lineage, history.Newest.ToFork(seenAt)));
 
     /// <summary>Whether this history has replaced another one, or continues it after an upgrade.</summary>
     public bool Follows(BackupHistory other) =>

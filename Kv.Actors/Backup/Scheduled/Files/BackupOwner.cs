@@ -6,7 +6,6 @@ namespace Kv.Actors.Backups;
 /// <summary>Identifies the member whose backups are searched for in a directory that several clusters may share.</summary>
 /// <remarks>The cluster id is not enough: a restore can change it, and the flags of a member that was added later give an id that never existed.</remarks>
 /// <param name="Cluster">The cluster's id; 0 if it is unknown.</param>
-/// <param name="PeerUrls">The member's peer URLs.</param>
 internal sealed record BackupOwner(ClusterId Cluster, IReadOnlyList<string> PeerUrls)
 {
     private const string DefaultToken = "etcd-cluster";

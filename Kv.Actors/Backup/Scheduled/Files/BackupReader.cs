@@ -98,8 +98,14 @@ internal static class BackupReader
             return 0;                                          // it only marks a raised revision
         }
 
-        var (isTombstone, isCompacted) = (key is [.., (byte)'t'] && key.Length > KvWire.RecordKeyBytes, RevisionOf(key) <= compacted);
-        return isTombstone ? (isCompacted ? 0 : -1) : (isCompacted || VersionOf(value) == 1 ? 1 : 0);
+        var isTombstone = key is [.., (byte)'t'] && key.Length > KvWire.RecordKeyBytes;
+        var isCompacted = RevisionOf(key) <= compacted;
+        if (isTombstone)
+        {
+            return isCompacted ? 0 : -1;
+        }
+
+        return isCompacted || VersionOf(value) == 1 ? 1 : 0;
     }
 
     private static long RevisionOf(ReadOnlySpan<byte> key) => BinaryPrimitives.TryReadInt64BigEndian(key, out var revision) ? revision : 0;

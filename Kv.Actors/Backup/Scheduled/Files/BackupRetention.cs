@@ -41,11 +41,13 @@ internal sealed class BackupRetention(BackupSettings settings, Func<StoredBackup
         }
 
         var outdated = Thin(ranked, kept, isFirstVerified: true);
-        if (ranked.Skip(kept).Any(backup => backup.Lineage.Id == written.Lineage.Id))
+        var hasOwnLineageExpired = ranked.Skip(kept).Any(backup => backup.Lineage.Id == written.Lineage.Id);
+        if (hasOwnLineageExpired)
         {
             foreach (var history in survey.Replaced.Where(static history => history.Backups.Count > 1))
             {
-                outdated.AddRange(Thin([.. history.Backups.SkipWhile(backup => countKeys(backup) is null)], 1, isFirstVerified: false));
+                var fromLastGood = history.Backups.SkipWhile(backup => countKeys(backup) is null).ToList();
+                outdated.AddRange(Thin(fromLastGood, kept: 1, isFirstVerified: false));
             }
         }
 
@@ -57,27 +59,41 @@ internal sealed class BackupRetention(BackupSettings settings, Func<StoredBackup
     {
         var count = settings.Keep > 0 ? Math.Min(settings.Keep, ranked.Count) : ranked.Count;
         var firstOld = settings.KeepFor > TimeSpan.Zero ? ranked.FindIndex(backup => now - backup.Name.Taken > settings.KeepFor) : -1;
+        if (firstOld < 0)
+        {
+            return count;
+        }
 
         // A clock that jumps ahead makes all backups look old, so the age limit always keeps at least as many backups as are written within that age. A backup
         // that is dated in the future expires together with the backup that follows it.
-        return firstOld < 0 ? count : (int)Math.Min(count, Math.Max(firstOld, Math.Ceiling(settings.KeepFor / settings.Interval)));
+        var writtenWithinAge = Math.Ceiling(settings.KeepFor / settings.Interval);
+        var keptByAge = Math.Max(firstOld, writtenWithinAge);
+        return (int)Math.Min(count, keptByAge);
     }
 
     /// <summary>Returns the backups of a history after the first <paramref name="kept"/>, except those taken just before a loss of keys.</summary>
     private List<StoredBackup> Thin(List<StoredBackup> ranked, int kept, bool isFirstVerified)
     {
-        if (ranked.Count <= kept || countKeys(ranked[0]) is not { } keys)
+        if (ranked.Count <= kept)
+        {
+            return [];
+        }
+
+        var newestKeys = countKeys(ranked[0]);
+        if (newestKeys is not { } keys)
         {
             return [];
         }
 
         var outdated = ranked[kept..];
         List<StoredBackup> needed = isFirstVerified ? [] : [ranked[0]];
-        if (outdated.Exists(backup => countKeys(backup) > keys * KeyLossFactor))
+        var wereKeysLost = outdated.Exists(backup => countKeys(backup) > keys * KeyLossFactor);
+        if (wereKeysLost)
         {
             foreach (var backup in ranked)
             {
-                if (countKeys(backup) is { } more && more > keys * KeyLossFactor)
+                var earlierKeys = countKeys(backup);
+                if (earlierKeys is { } more && more > keys * KeyLossFactor)
                 {
                     keys = more;
                     needed.Add(backup);
@@ -86,7 +102,13 @@ internal sealed class BackupRetention(BackupSettings settings, Func<StoredBackup
             }
         }
 
+        if (outdated.Count == 0)
+        {
+            return [];
+        }
+
         // A needed file may have been corrupted since it was verified. In that case the next round chooses another one.
-        return outdated.Count > 0 && needed.TrueForAll(backup => isStillGood(backup)) ? outdated : [];
+        var areNeededGood = needed.TrueForAll(backup => isStillGood(backup));
+        return areNeededGood ? outdated : [];
     }
 }

@@ -13,7 +13,6 @@ namespace Kv.Actors.Backups;
 /// The date of a backup is read once, when the file is first seen. From then on its age is measured with the monotonic clock, as all delays are.
 /// </remarks>
 /// <param name="settings">The interval.</param>
-/// <param name="clock">The member's clock.</param>
 internal sealed class BackupSchedule(BackupSettings settings, TimeProvider clock)
 {
     /// <summary>Ends a loop in which each new backup is damaged or removed at once.</summary>

@@ -20,14 +20,7 @@ internal static class BackupSearch
         {
             if (disk.FileExists(from))
             {
-                if (CheckpointFile.IsManifest(from))
-                {
-                    throw new InvalidDataException($"{from} cannot be restored: it is a checkpoint's manifest, which has no keys. Name a backup");
-                }
-
-                return CheckpointFile.IsWhole(disk, from) ? (BackupReader.Describe(disk, from), []) : throw new InvalidDataException(
-                    $"{from} cannot be restored: it is damaged, or is not a file of \"etcdctl snapshot save\" (the SHA-256 at its end does not match). "
-                    + "A database that was copied from a data directory has no checksum: use \"etcdutl snapshot restore --skip-hash-check\"");
+                return (VerifyFile(disk, from), []);
             }
 
             if (!disk.DirectoryExists(from))
@@ -53,14 +46,16 @@ internal static class BackupSearch
         IEnumerable<BackupCatalog.Entry> Entries() => catalog.Entries.Where(entry => paths.Contains(entry.Path));
         List<StoredBackup> usable;
         List<BackupHistory> latest;
+        bool hasFoundDamage;
         do
         {
             // Damage can change the lineage that a file claims, so the choice is made again without each damaged file.
             usable = [.. catalog.Usable.Where(backup => paths.Contains(backup.Path))];
             var histories = BackupHistory.Of(usable);
             latest = histories.FindAll(history => !histories.Exists(other => other.Follows(history)));
+            hasFoundDamage = latest.Exists(history => catalog.Verify(history.Newest) is null);
         }
-        while (latest.Exists(history => catalog.Verify(history.Newest) is null));
+        while (hasFoundDamage);
 
         RefuseDenied(Entries());
         if (latest.Count == 0)
@@ -71,7 +66,8 @@ internal static class BackupSearch
 
         if (Ambiguity(latest, usable) is { } ambiguity)
         {
-            throw new InvalidDataException($"{from} has {ambiguity}. Run \"kvactors backups {from}\" to compare them, and name the file to restore");
+            throw new InvalidDataException(
+                $"{from} has {ambiguity}. Run \"kvactors backups {from}\" to compare them, and name the file to restore in \"kvactors recover\"");
         }
 
         var chosen = latest[0].Newest;
@@ -85,7 +81,6 @@ internal static class BackupSearch
     /// </summary>
     /// <param name="directory">The directory of scheduled backups; if it is an empty string or does not exist, there are none.</param>
     /// <param name="backup">The backup that is about to be restored.</param>
-    /// <param name="owner">The member.</param>
     /// <returns>Newest first.</returns>
     /// <exception cref="InvalidDataException">This user may not read one of the member's backups.</exception>
     public static IReadOnlyList<StoredBackup> NewerThan(IDisk disk, string directory, StoredBackup backup, BackupOwner owner)
@@ -98,19 +93,53 @@ internal static class BackupSearch
         var catalog = new BackupCatalog(disk, directory);
         catalog.Refresh();
         RefuseDenied(catalog.Entries.Where(entry => entry.BelongsTo(owner)));
-        return
-        [
-            .. BackupHistory.Of(catalog.Usable.Where(other => owner.Owns(other) && IsLater(other, backup)))
-                .SelectMany(static history => history.Backups).Where(other => catalog.Verify(other) is not null),
-        ];
+        var later = catalog.Usable.Where(other => owner.Owns(other) && IsLater(other, backup));
+        var newestFirst = BackupHistory.Of(later).SelectMany(static history => history.Backups);
+        return [.. newestFirst.Where(other => catalog.Verify(other) is not null)];
     }
 
-    private static bool IsLater(StoredBackup other, StoredBackup backup) => BackupHistory.AreOne(other.Lineage, backup.Lineage)
-        ? other.Revision > backup.Revision
-        : other.Lineage.Replaces(backup.Lineage) || (!other.IsReplacedBy(backup.Lineage) && other.HasData);
+    private static StoredBackup VerifyFile(IDisk disk, string path)
+    {
+        if (CheckpointFile.IsManifest(path))
+        {
+            throw new InvalidDataException($"{path} cannot be restored: it is a checkpoint's manifest, which has no keys. Name a backup");
+        }
 
-    private static bool MayBeNewer(BackupCatalog.Entry damaged, StoredBackup chosen) =>
-        (damaged.Backup is { } described && IsLater(described, chosen)) || damaged.Name.Revision > chosen.Revision || damaged.Name.Taken > chosen.Name.Taken;
+        if (!CheckpointFile.IsWhole(disk, path))
+        {
+            throw new InvalidDataException(
+                $"{path} cannot be restored: it is damaged, or is not a file of \"etcdctl snapshot save\" (the SHA-256 at its end does not match). "
+                + "A database that was copied from a data directory has no checksum: use \"etcdutl snapshot restore --skip-hash-check\"");
+        }
+
+        return BackupReader.Describe(disk, path);
+    }
+
+    private static bool IsLater(StoredBackup other, StoredBackup backup)
+    {
+        if (BackupHistory.AreOne(other.Lineage, backup.Lineage))
+        {
+            return other.Revision > backup.Revision;
+        }
+
+        if (other.Lineage.Replaces(backup.Lineage))
+        {
+            return true;
+        }
+
+        var isUnrelated = !other.IsReplacedBy(backup.Lineage);
+        return isUnrelated && other.HasData;
+    }
+
+    private static bool MayBeNewer(BackupCatalog.Entry damaged, StoredBackup chosen)
+    {
+        if (damaged.Backup is { } described && IsLater(described, chosen))
+        {
+            return true;
+        }
+
+        return damaged.Name.Revision > chosen.Revision || damaged.Name.Taken > chosen.Name.Taken;
+    }
 
     private static List<BackupCatalog.Entry> Candidates(BackupCatalog catalog, BackupOwner owner)
     {
@@ -128,7 +157,12 @@ internal static class BackupSearch
         }
 
         var count = all.DistinctBy(static entry => entry.Name.Cluster).Count();
-        return count == 1 ? all : throw new InvalidDataException(string.Create(
+        if (count == 1)
+        {
+            return all;
+        }
+
+        throw new InvalidDataException(string.Create(
             CultureInfo.InvariantCulture,
             $"{catalog.Directory} has backups of {count} clusters, and none has this member's cluster id or peer URL. "
             + $"Run \"kvactors backups {catalog.Directory}\" to compare them, and name the file to restore"));
@@ -161,10 +195,13 @@ internal static class BackupSearch
             return $"backups of several single members that had the same URLs. The last one written is {byDate[0].FileName}";
         }
 
-        return newest.Lineage.Id == 0 && byDate[0].Revision < newest.Revision
-            ? $"backups without a lineage whose revision went back, after a restore or under a wrong clock: {newest.FileName} has the highest revision, "
-                + $"and {byDate[0].FileName} the latest date"
-            : null;
+        if (newest.Lineage.Id == 0 && byDate[0].Revision < newest.Revision)
+        {
+            return $"backups without a lineage whose revision went back, after a restore or under a wrong clock: {newest.FileName} has the highest revision, "
+                + $"and {byDate[0].FileName} the latest date";
+        }
+
+        return null;
     }
 
     /// <summary>Whether two single members wrote backups in overlapping periods. Consecutive periods mean one member before and after a restore.</summary>
@@ -176,8 +213,8 @@ internal static class BackupSearch
         }
 
         var since = byDate.FindLast(backup => backup.Name.Log == last.Name.Log)!.Name.Taken;
-        return byDate.Exists(backup =>
-            backup.Name.Log.Length > 0 && backup.Name.Log != last.Name.Log && backup.Name.Taken >= since
-            && (backup.Lineage.Id == 0 || backup.Lineage.Id != last.Lineage.Id));
+        var ofOtherWriters = byDate.Where(backup => backup.Name.Log.Length > 0 && backup.Name.Log != last.Name.Log);
+        var overlapping = ofOtherWriters.Where(backup => backup.Name.Taken >= since);
+        return overlapping.Any(backup => backup.Lineage.Id == 0 || backup.Lineage.Id != last.Lineage.Id);
     }
 }

@@ -10,10 +10,7 @@ internal sealed record BackupSurvey(IReadOnlyList<StoredBackup> Own, IReadOnlyLi
 {
     /// <summary>Sorts backups.</summary>
     /// <param name="backups">All backups in the directory that are not known to be damaged.</param>
-    /// <param name="owner">The member.</param>
     /// <param name="log">See <see cref="BackupFile.Log"/>.</param>
-    /// <param name="lineage">The member's lineage.</param>
-    /// <param name="revision">The member's revision.</param>
     /// <param name="now">UTC.</param>
     public static BackupSurvey Of(IEnumerable<StoredBackup> backups, BackupOwner owner, string log, Lineage lineage, long revision, DateTime now)
     {

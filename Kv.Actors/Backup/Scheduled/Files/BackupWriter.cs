@@ -12,6 +12,9 @@ internal sealed class BackupWriter
 {
     private const string AlarmFailure = "the CORRUPT alarm is raised: no backup is written or deleted until it is cleared";
 
+    /// <summary>The newest backup is read again after this time, so that altered bytes are found within a day.</summary>
+    private static readonly TimeSpan _verifyInterval = TimeSpan.FromHours(20);
+
     private readonly IDisk _disk;
     private readonly BackupSettings _settings;
     private readonly BackupOwner _owner;
@@ -20,6 +23,7 @@ internal sealed class BackupWriter
     private readonly BackupSchedule _schedule;
     private readonly BackupCatalog _catalog;
     private readonly PartialBackups _parts;
+    private (string Path, long Timestamp)? _verified;
 
     /// <summary>Creates a writer.</summary>
     /// <param name="settings">Directory, interval, and how many to keep.</param>
@@ -51,6 +55,7 @@ internal sealed class BackupWriter
 
             _catalog.Refresh();
             var pace = new BackupPace(_clock, () => root().AppliedIndex);
+            VerifyNewestIfDue(pace);
             result = Inspect(root(), isLeader, pace);
             if (!_schedule.IsDue(isLeader) || _parts.IsAnyInProgress(IsOwnName, _schedule.Retry))
             {
@@ -102,6 +107,20 @@ internal sealed class BackupWriter
         return _catalog.Entries.Any(entry => IsOwnName(entry.Name) && !known.Contains(entry.Path));
     }
 
+    private void VerifyNewestIfDue(BackupPace pace)
+    {
+        if (_verified is not var (path, timestamp) || _clock.GetElapsedTime(timestamp) < _verifyInterval)
+        {
+            return;
+        }
+
+        _verified = null;
+        if (_catalog.Usable.FirstOrDefault(backup => backup.Path == path) is { } newest)
+        {
+            _catalog.Verify(newest, pace.Pause, again: true);
+        }
+    }
+
     private BackupSurvey Survey(StoreRoot state) => BackupSurvey.Of(_catalog.Usable, _owner, _log, state.Lineage, state.Kv.CurrentRevision, Now);
 
     /// <summary>Finds the newest good backups and reports them to the schedule. Each file that the result relies on is verified once.</summary>
@@ -120,6 +139,11 @@ internal sealed class BackupWriter
             if (latest.TrueForAll(IsGood) && unrelated.TrueForAll(history => IsGood(history.Newest)))
             {
                 _schedule.Observe(isLeader ? reached : own, latest);
+                if (latest is [var newest, ..] && newest.Path != _verified?.Path)
+                {
+                    _verified = (newest.Path, _clock.GetTimestamp());
+                }
+
                 return new BackupResult { Newest = latest.FirstOrDefault(), Age = _schedule.Age, Unrelated = unrelated, Damaged = damaged };
             }
         }

@@ -8,7 +8,6 @@ namespace Kv.Actors.Backups;
 /// Some file systems do not share locks between machines, so the file must also be ten minutes old and unchanged since the last poll.
 /// </remarks>
 /// <param name="directory">The directory of backups.</param>
-/// <param name="clock">The member's clock.</param>
 internal sealed class PartialBackups(IDisk disk, string directory, TimeProvider clock)
 {
     private const string LockSuffix = ".lock";

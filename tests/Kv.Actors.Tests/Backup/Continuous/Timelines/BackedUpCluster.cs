@@ -1,3 +1,4 @@
+using Kv.Actors.Bootstrap;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
@@ -30,6 +31,45 @@ internal static class BackedUpCluster
     /// <summary>Waits until every member sees all that it has applied as restorable.</summary>
     public static Task UploadedAsync(this TestCluster cluster) => Eventually.HoldsAsync(() => cluster.Nodes.Values.All(static node =>
         node.ContinuousBackup.Status is { Newest: { } newest, Error: null } && newest.Index >= node.PublishedState.Current.AppliedIndex));
+
+    /// <summary>Waits until every member reports all that it has applied as verified.</summary>
+    public static Task VerifiedAsync(this TestCluster cluster) => Eventually.HoldsAsync(() => cluster.Nodes.Values.All(static node =>
+        node.ContinuousBackup.Status is { Verified: { } verified, Error: null } && verified.Position.Index >= node.PublishedState.Current.AppliedIndex));
+
+    /// <summary>Stops all members after their last upload, and deletes their data.</summary>
+    public static async Task LoseAllAsync(this TestCluster cluster)
+    {
+        var names = cluster.Nodes.Keys.ToList();
+        await cluster.UploadedAsync();
+        await cluster.StopAllAsync();
+        names.ForEach(cluster.LoseData);
+    }
+
+    /// <summary>Does what <c>kvactors recover</c> does with these settings, for the only member of a cluster.</summary>
+    public static async Task RecoverAsync(this TestCluster cluster, string name, string hocon)
+    {
+        var recovery = cluster.Recovery(name, [name], more: hocon);
+        try
+        {
+            await recovery.ReadBackupAsync(HostServices.Real with { OpenObjectStore = _ => cluster.StoreOf(name) });
+            recovery.Restore();
+        }
+        finally
+        {
+            recovery.DeleteDownload();
+        }
+    }
+
+    /// <summary>Returns the location of the timeline that a member uploads to.</summary>
+    public static string TimelineOf(this TestCluster cluster, string name) => cluster[name].ContinuousBackup.Status!.Location;
+
+    /// <summary>Returns the current time, and waits until the clock has passed it.</summary>
+    public static async Task<long> PassMillisecondAsync()
+    {
+        var time = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        await Eventually.HoldsAsync(() => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() > time);
+        return time;
+    }
 
     /// <summary>Applies a request, and returns the state after it.</summary>
     public static async Task<StoreRoot> ApplyAsync(this TestCluster cluster, string on, InternalRaftRequest request)

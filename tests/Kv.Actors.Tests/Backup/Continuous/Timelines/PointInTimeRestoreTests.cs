@@ -104,7 +104,7 @@ public class PointInTimeRestoreTests
         await cluster.ApplyAsync("a", Grant(7, 600));
         var good = await cluster.ApplyAsync("a", Put("k", "good", lease: 7));
         await cluster.ApplyAsync("a", Delete("k"));
-        await LoseAllAsync(cluster);
+        await cluster.LoseAllAsync();
         var first = cluster.Objects("/");
 
         var back = $"{Restore}kv.cluster.restore-to = {good.Kv.CurrentRevision}";
@@ -119,7 +119,7 @@ public class PointInTimeRestoreTests
             Assert.Null(past.Keys.Get("k"u8));                 // from the timeline before the restore
         }
 
-        await LoseAllAsync(cluster);
+        await cluster.LoseAllAsync();
         Assert.Subset(cluster.Objects("/").ToHashSet(), first.ToHashSet());
         Assert.Contains("has continued", await WhyOutdatedAsync(cluster, names, back), StringComparison.Ordinal);
         var timeline = $"kv.cluster.restore-from = \"{MemoryObjectStore.Url}/{first[0].Split('/')[0]}\"";
@@ -139,9 +139,11 @@ public class PointInTimeRestoreTests
         await cluster.StopAsync("c");
         cluster.LoseData("c");
         var (reads, abandoned) = (0, new TaskCompletionSource());
-        cluster.StoreOf("c").Before = (verb, _, cancel) =>
+        cluster.StoreOf("c").Before = (verb, name, cancel) =>
         {
-            if (verb != "get" || Interlocked.Increment(ref reads) != 3)        // two reads find the point, and the third begins the download
+            // Two reads of the base find the point, and the third begins the download.
+            var readsBase = verb == "get" && name.Contains(BackupNames.Bases, StringComparison.Ordinal);
+            if (!readsBase || Interlocked.Increment(ref reads) != 3)
             {
                 return Task.CompletedTask;
             }
@@ -150,7 +152,7 @@ public class PointInTimeRestoreTests
             return new TaskCompletionSource().Task.WaitAsync(cancel);
         };
 
-        await cluster.StartAsync("c", names, more: Restore);
+        await cluster.StartAsync("c", names, more: Restore).WaitAsync(TestCluster.Patience);
         Assert.True(abandoned.Task.IsCompleted);
         Assert.Equal("v", await cluster.GetAsync("c", "k"));
     }
@@ -170,7 +172,7 @@ public class PointInTimeRestoreTests
         }
 
         var keys = DescribeKeys(cluster["a"].PublishedState.Current.Kv);
-        await LoseAllAsync(cluster);
+        await cluster.LoseAllAsync();
         cluster.Objects("/bases/").Skip(1).ToList().ForEach(name => cluster.Bucket.TryRemove(name, out _));
         await cluster.StartAsync("a", ["a"], more: Restore);
         Assert.Equal(keys, DescribeKeys(cluster["a"].PublishedState.Current.Kv));
@@ -233,7 +235,7 @@ public class PointInTimeRestoreTests
     {
         await using var cluster = await StartAsync("", "a");
         await cluster.PutAsync("a", "k", "old");
-        await LoseAllAsync(cluster);
+        await cluster.LoseAllAsync();
         var oldBases = cluster.Objects("/bases/");
         cluster.StoreOf("a").Before = static (verb, _, _) => verb == "put" ? Task.FromException(new IOException("the bucket is full")) : Task.CompletedTask;
         await cluster.StartAsync("a", ["a"], more: Restore);
@@ -257,25 +259,28 @@ public class PointInTimeRestoreTests
         Assert.Contains("has no base", await cluster.RefusalAsync(RestorePoint.Latest), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_successor_that_was_lost_before_its_first_base_does_not_block_a_time_before_the_restore()
+    {
+        await using var cluster = await StartAsync("", "a");
+        var expected = Describe(await cluster.ApplyAsync("a", Put("k", "right")));
+        var beforeMistake = await PassMillisecondAsync();
+        await cluster.PutAsync("a", "k", "mistake");
+        await cluster.LoseAllAsync();
+        var oldBases = cluster.Objects("/bases/");
+        await cluster.StartAsync("a", ["a"], more: Restore);
+        var beforeLoss = await PassMillisecondAsync();
+        await cluster.PutAsync("a", "k", "new");
+        await cluster.LoseAllAsync();
+        Assert.All(cluster.Objects("/bases/").Except(oldBases), name => Assert.True(cluster.Bucket.TryRemove(name, out _)));
+
+        Assert.Equal(expected, await cluster.RebuildAsync(new RestorePoint(null, beforeMistake)));
+        Assert.Contains("has no base", await cluster.RefusalAsync(new RestorePoint(null, beforeLoss)), StringComparison.Ordinal);
+    }
+
     private static HostServices HostOf(TestCluster cluster) => HostServices.Real with { OpenObjectStore = _ => new MemoryObjectStore(cluster.Bucket) };
 
     /// <summary>Returns why a member without data would refuse the restore that its settings ask for.</summary>
     private static async Task<string?> WhyOutdatedAsync(TestCluster cluster, string[] names, string hocon) =>
         (await RestorePlan.CreateAsync(HostOf(cluster), KvSettings.Read(NodeBootstrapper.Merge(cluster.HoconOf("a", names, more: hocon))), null)).WhyOutdated;
-
-    private static async Task LoseAllAsync(TestCluster cluster)
-    {
-        var names = cluster.Nodes.Keys.ToList();
-        await cluster.UploadedAsync();
-        await cluster.StopAllAsync();
-        names.ForEach(cluster.LoseData);
-    }
-
-    /// <summary>Returns the current time, and waits until the clock has passed it.</summary>
-    private static async Task<long> PassMillisecondAsync()
-    {
-        var time = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
-        await Eventually.HoldsAsync(() => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() > time);
-        return time;
-    }
 }

@@ -42,6 +42,9 @@ internal sealed class BackupBench
     public Member Start(Lineage lineage, int keep = 2, int keepDays = 0, string log = "", BackupOwner? owner = null) =>
         new(this, lineage, new BackupSettings { Directory = Directory, Keep = keep, KeepFor = keepDays * Day }, owner ?? Owner, log);
 
+    public Member Start(Lineage lineage, TimeSpan interval) =>
+        new(this, lineage, new BackupSettings { Directory = Directory, Interval = interval }, Owner, log: "");
+
     /// <summary>Lists the revisions of a lineage's files, in ascending order.</summary>
     public List<long> Revisions(Lineage lineage)
     {

@@ -169,6 +169,20 @@ public sealed class BackupWriterTests
     }
 
     [Fact]
+    public void The_newest_backup_is_read_again_within_a_day_and_replaced_if_it_is_corrupt()
+    {
+        var weekly = _bench.Start(_member.Lineage, interval: 7 * Day);
+        var rotted = weekly.Days(1);
+        weekly.Poll();
+        _bench.Rot(rotted);
+        _bench.Advance(TimeSpan.FromHours(19));
+        Assert.Null(weekly.Poll().Written);
+
+        _bench.Advance(TimeSpan.FromHours(2));
+        Assert.Equal(rotted.Revision, weekly.Poll().Written?.Revision);
+    }
+
+    [Fact]
     public void A_follower_that_is_behind_the_newest_backup_writes_none()
     {
         var follower = _bench.Start(_member.Lineage, keep: 1);
