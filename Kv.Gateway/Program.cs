@@ -2,14 +2,11 @@ using System.Collections;
 using Kv.Gateway.Commands;
 using Kv.Gateway.Config;
 using Kv.Gateway.Hosting;
-using Kv.Gateway.Hosting.Undo;
 using Kv.Gateway.Unix;
-using Kv.Gateway.ZooKeeper.Import;
-using Kv.Persistence.Io;
 
 namespace Kv.Gateway;
 
-/// <summary>The entry point: reads the command line and runs a member, a trial cluster, or a command on a stopped member.</summary>
+/// <summary>The entry point: reads the command line and runs a member, a trial cluster, or a command.</summary>
 /// <remarks>Top-level statements would put this class in the global namespace, where it clashes with an application's <c>Program</c>.</remarks>
 internal static class Program
 {
@@ -20,43 +17,34 @@ internal static class Program
             Environment.SetEnvironmentVariable("HOME", "/");   // .NET needs it to find certificates, and a container's user may have none
         }
 
-        if (args is [BackupsCommand.Name, .. var arguments])
-        {
-            var (text, errors) = (StandardStream.Text(StandardStream.Output()), StandardStream.Text(StandardStream.Error()));
-            return await new BackupsCommand(PhysicalDisk.Instance, text, errors, TimeProvider.System).RunAsync(arguments);
-        }
-
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(static pair => (string)pair.Key, static pair => (string?)pair.Value ?? "", StringComparer.Ordinal);
-        if (args is [UndoCommand.Name, .. var undoArguments])
+        if (CommandList.Find(args) is { } command)
         {
-            var (text, errors) = (StandardStream.Text(StandardStream.Output()), StandardStream.Text(StandardStream.Error()));
-            var undo = new UndoCommand(Console.In, text, errors, TimeProvider.System)
-            {
-                ReadPassword = Console.IsInputRedirected ? null : Terminal.ReadHiddenLine,
-            };
-            return await undo.RunAsync(undoArguments, environment);
+            return await CommandList.RunAsync(command, args[1..], CreateContext(environment));
         }
 
-        if (args is [ImportCommand.Name, .. var importArguments])
-        {
-            var (text, errors) = (StandardStream.Text(StandardStream.Output()), StandardStream.Text(StandardStream.Error()));
-            var import = new ImportCommand(text, errors, TimeProvider.System) { ReadPassword = Console.IsInputRedirected ? null : Terminal.ReadHiddenLine };
-            return await import.RunAsync(importArguments, environment);
-        }
+        return await RunServerActionAsync(ConfigSources.Resolve(args, environment, File.ReadAllText));
+    }
 
-        RecoverRequest? recover = null;
-        if (args is [RecoverCommand.Name, .. var rest] && RecoverRequest.TryRead(rest, out recover) is { } wrong)
+    private static CommandContext CreateContext(IReadOnlyDictionary<string, string> environment)
+    {
+        var output = StandardStream.Text(StandardStream.Output());
+        var error = StandardStream.Text(StandardStream.Error());
+        return new CommandContext(output, error, environment, TimeProvider.System)
         {
-            return GatewayProcess.Refuse(wrong);
-        }
+            OpenInput = static () => Console.In,
+            ReadPassword = Console.IsInputRedirected ? null : Terminal.ReadHiddenLine,
+            RunServerActionAsync = RunServerActionAsync,
+        };
+    }
 
-        switch (ConfigSources.Resolve(recover?.Flags ?? args, environment, File.ReadAllText))
+    private static async Task<int> RunServerActionAsync(ConfigResult action)
+    {
+        switch (action)
         {
-            case ConfigResult.Run recovery when recover is not null:
-                return await new RecoverCommand(recovery.Options, recover, Console.In, StandardStream.Text(StandardStream.Output())).RunAsync();
             case ConfigResult.Print print:
-                StandardStream.Text(StandardStream.Output()).WriteLine(print.Text);
+                StandardStream.Text(StandardStream.Output()).WriteLine(print.IsHelp ? CommandList.Help() : print.Text);
                 return 0;
             case ConfigResult.Refused refused:
                 return GatewayProcess.Refuse(refused);

@@ -31,11 +31,14 @@ internal sealed class CommandArguments
 
     /// <summary>Whether the arguments ask for the usage.</summary>
     public static bool AsksForHelp(IReadOnlyList<string> arguments) =>
-        arguments.TakeWhile(static argument => argument != "--").Any(static argument => argument is "--help" or "-help" or "-h");
+        arguments.TakeWhile(static argument => argument != "--").Any(IsHelpFlag);
+
+    public static bool IsHelpFlag(string argument) => argument is "--help" or "-help" or "-h";
+
+    /// <summary>Formats the error for a wrong command line.</summary>
+    public static string UsageError(string command, FormatException wrong) => $"{Terminal.Printable(wrong.Message)}\nSee 'kvactors {command} --help'.";
 
     /// <summary>Reads the arguments after the command's name.</summary>
-    /// <param name="arguments">The arguments.</param>
-    /// <param name="environment">The environment variables.</param>
     /// <param name="flags">The command's own flags that take a value.</param>
     /// <param name="switches">Its flags that need none.</param>
     public static CommandArguments Parse(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> environment, string[] flags, string[] switches)
@@ -56,7 +59,6 @@ internal sealed class CommandArguments
     /// <summary>Returns all values of a flag that may be repeated.</summary>
     public IEnumerable<string> All(string name) => _flags.Where(flag => flag.Name == name).Select(static flag => flag.Value);
 
-    /// <summary>Whether a switch is on.</summary>
     public bool IsOn(string name) =>
         this[name] is { } text && (FlagText.Bool(text) ?? throw new FormatException($"--{name} must be true or false, not \"{text}\""));
 
@@ -120,13 +122,26 @@ internal sealed class CommandArguments
 
             var parts = arguments[i].TrimStart('-').Split('=', 2);
             var name = known.Contains(parts[0]) ? parts[0] : throw new FormatException($"unknown flag: --{parts[0]}");
+            if (parts.Length == 2)
+            {
+                _flags.Add((name, parts[1]));
+                continue;
+            }
+
+            if (switches.Contains(name))
+            {
+                _flags.Add((name, "true"));
+                continue;
+            }
 
             // In etcdctl --prefix has no value, so the next flag must not be taken for one.
-            var value = parts.Length == 2 ? parts[1]
-                : switches.Contains(name) ? "true"
-                : ++i < arguments.Count && !arguments[i].StartsWith("--", StringComparison.Ordinal) ? arguments[i]
-                : throw new FormatException($"--{name} needs a value");
-            _flags.Add((name, value));
+            i++;
+            if (i == arguments.Count || arguments[i].StartsWith("--", StringComparison.Ordinal))
+            {
+                throw new FormatException($"--{name} needs a value");
+            }
+
+            _flags.Add((name, arguments[i]));
         }
     }
 

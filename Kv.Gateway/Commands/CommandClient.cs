@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Model;
+using Kv.Gateway.CommandEndpoints;
 using Kv.Gateway.Config;
 using Kv.Gateway.EtcdClient;
 using Kv.Gateway.Grpc;
@@ -29,7 +30,6 @@ internal sealed class CommandClient(IReadOnlyList<Uri> endpoints, EtcdClientOpti
     private Uri Endpoint => endpoints[_preferred];
 
     /// <summary>Makes a call, beginning at the member that answered the last one.</summary>
-    /// <param name="path">The endpoint's path.</param>
     /// <param name="json">The request.</param>
     /// <param name="readLine">Gets the lines of the response until it returns the result.</param>
     /// <exception cref="RpcException">A member refused the call, or none was available.</exception>

@@ -35,7 +35,7 @@ public static class HelpFormatter
         var other => other.ToString().ToLowerInvariant(),
     };
 
-    /// <summary>The output of <c>--help</c>: supported flags by group, then the others.</summary>
+    /// <summary>The server's part of <c>--help</c>: supported flags by group, then the others.</summary>
     public static string Help()
     {
         var text = new StringBuilder("""
@@ -49,21 +49,6 @@ public static class HelpFormatter
                 One member that other machines can reach.
               kvactors --try-cluster=3
                 Three members on this machine, to try things out.
-              kvactors undo --prefix /app/ --to 10m
-                Returns keys to their state at an earlier time or revision, while the cluster runs. See 'kvactors undo --help'.
-              kvactors import-zookeeper /var/lib/zookeeper
-                Loads the data of a stopped ZooKeeper into a running cluster. See 'kvactors import-zookeeper --help'.
-              kvactors recover --data-dir=/var/lib/kv
-                After a disaster: makes a stopped member continue alone, or from a backup (--restore-from). It first shows what would be
-                lost, and asks for confirmation (use --yes in scripts).
-              kvactors recover --data-dir=/var/lib/kv --restore-from=s3://backups/kv --restore-to=2026-12-26T14:05:00Z
-                Restores a continuous backup (--backup-to) to a time or a revision.
-              kvactors recover --put-back[=NUMBER] --data-dir=/var/lib/kv
-                Restores the data that an earlier restore or repair moved aside.
-              kvactors backups /var/backups/kvactors
-                Lists and verifies the backups in a directory, and marks the one that a restore would use.
-              kvactors backups s3://backups/kv [--verify | --export=FILE --restore-to=TIME|REVISION]
-                Shows the times that a continuous backup can restore, verifies it, or saves one as a snapshot. See 'kvactors backups --help'.
 
             Flags work as in etcd: --flag=value or --flag value, with one dash or two. Each also has an environment variable:
             --listen-client-urls is ETCD_LISTEN_CLIENT_URLS. A flag overrides a variable, a variable overrides the HOCON file (--hocon),

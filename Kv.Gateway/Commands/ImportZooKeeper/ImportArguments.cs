@@ -1,7 +1,6 @@
-using Kv.Gateway.Commands;
 using Kv.Gateway.Config;
 
-namespace Kv.Gateway.ZooKeeper.Import;
+namespace Kv.Gateway.Commands.ImportZooKeeper;
 
 /// <summary>The command line of <c>kvactors import-zookeeper</c>.</summary>
 /// <param name="DataDirectory">ZooKeeper's <c>dataDir</c>; null to abandon an import.</param>

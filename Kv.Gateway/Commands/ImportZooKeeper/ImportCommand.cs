@@ -1,48 +1,38 @@
 using System.Text.Json;
 using Grpc.Core;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Gateway.Commands;
-using Kv.Gateway.ZooKeeper.Import.Files;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Gateway.Commands.ImportZooKeeper.Files;
+using Kv.Gateway.ZooKeeper.Import;
 
-namespace Kv.Gateway.ZooKeeper.Import;
+namespace Kv.Gateway.Commands.ImportZooKeeper;
 
 /// <summary>The command <c>import-zookeeper</c>: reads the files of a stopped ZooKeeper, and sends its nodes to a running cluster.</summary>
-/// <param name="output">Receives the summary and the outcome.</param>
-/// <param name="error">Receives progress and errors.</param>
-/// <param name="clock">Times the retries and the progress reports.</param>
-internal sealed class ImportCommand(TextWriter output, TextWriter error, TimeProvider clock)
+internal sealed class ImportCommand(CommandContext context)
 {
-    /// <summary>The command's name, which is the first argument.</summary>
-    public const string Name = "import-zookeeper";
+    private const string Name = "import-zookeeper";
 
-    /// <summary>The exit codes.</summary>
-    public const int Complete = 0, Failed = 1, WrongUsage = 2;
+    private const int Complete = 0, Failed = 1, WrongUsage = 2;
 
     private static readonly TimeSpan _reportInterval = TimeSpan.FromSeconds(5), _retryPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Reads a password from the terminal without showing it; null if the input is not a terminal.</summary>
-    public Func<string>? ReadPassword { get; init; }
+    public static CommandDefinition Definition { get; } = new(
+        Name, "Loads the data of a stopped ZooKeeper into a running cluster.", ImportArguments.Usage,
+        static (arguments, context) => new ImportCommand(context).RunAsync(arguments));
 
-    /// <summary>Runs the command and returns its exit code.</summary>
-    /// <param name="arguments">The command line after <see cref="Name"/>.</param>
-    /// <param name="environment">The environment variables.</param>
-    public async Task<int> RunAsync(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> environment)
+    private async Task<int> RunAsync(IReadOnlyList<string> arguments)
     {
-        if (CommandArguments.AsksForHelp(arguments))
-        {
-            output.WriteLine(ImportArguments.Usage);
-            return Complete;
-        }
-
         ImportArguments parsed;
         try
         {
-            parsed = ImportArguments.Parse(arguments, environment);
-            parsed = parsed.IsDryRun ? parsed : parsed with { Connection = Terminal.WithPassword(parsed.Connection, ReadPassword, error) };
+            parsed = ImportArguments.Parse(arguments, context.Environment);
+            if (!parsed.IsDryRun)
+            {
+                parsed = parsed with { Connection = Terminal.WithPassword(parsed.Connection, context.ReadPassword, context.Error) };
+            }
         }
         catch (FormatException wrong)
         {
-            error.WriteLine($"{Terminal.Printable(wrong.Message)}\nSee 'kvactors {Name} --help'.");
+            context.Error.WriteLine(CommandArguments.UsageError(Name, wrong));
             return WrongUsage;
         }
 
@@ -50,12 +40,14 @@ internal sealed class ImportCommand(TextWriter output, TextWriter error, TimePro
         {
             using var client = new CommandClient(
                 parsed.Endpoints, parsed.Connection, Report, "it is not the HTTP client URL of a KvActors member with --enable-zookeeper");
-            output.WriteLine(await (parsed.DataDirectory is null ? AbandonAsync(client) : ImportAsync(client, parsed)).ConfigureAwait(false));
+            var work = parsed.DataDirectory is null ? AbandonAsync(client) : ImportAsync(client, parsed);
+            var outcome = await work.ConfigureAwait(false);
+            context.Output.WriteLine(outcome);
             return Complete;
         }
         catch (Exception failure) when (failure is RpcException or IOException or InvalidDataException or UnauthorizedAccessException)
         {
-            error.WriteLine(Terminal.ErrorLine(failure));
+            context.Error.WriteLine(Terminal.ErrorLine(failure));
             return Failed;
         }
     }
@@ -64,10 +56,13 @@ internal sealed class ImportCommand(TextWriter output, TextWriter error, TimePro
         path, JsonSerializer.SerializeToUtf8Bytes(request, ImportWire.Default.ImportRequest),
         static line => JsonSerializer.Deserialize(line, ImportWire.Default.ImportProgress));
 
-    private static async Task<string> AbandonAsync(CommandClient client) =>
-        (await CallAsync(client, ImportWire.Abandon, new ImportRequest()).ConfigureAwait(false)).Stage == ImportStage.Abandoned
+    private static async Task<string> AbandonAsync(CommandClient client)
+    {
+        var progress = await CallAsync(client, ImportWire.Abandon, new ImportRequest()).ConfigureAwait(false);
+        return progress.Stage == ImportStage.Abandoned
             ? "The import was abandoned. The tree is empty, and clients can connect."
             : "There is no unfinished import. Nothing was changed.";
+    }
 
     private async Task<string> ImportAsync(CommandClient client, ImportArguments arguments)
     {
@@ -76,7 +71,7 @@ internal sealed class ImportCommand(TextWriter output, TextWriter error, TimePro
         var nodes = new NodeBatches(loaded);
         foreach (var line in ImportSummary.Of(loaded))
         {
-            output.WriteLine(Terminal.Printable(line));
+            context.Output.WriteLine(Terminal.Printable(line));
         }
 
         if (arguments.IsDryRun)
@@ -90,15 +85,16 @@ internal sealed class ImportCommand(TextWriter output, TextWriter error, TimePro
             return "These files have already been imported. Nothing was changed.";
         }
 
-        output.WriteLine($"{(progress.Nodes == 0 ? "Importing" : $"Continuing after {ImportSummary.Count(progress.Nodes, "node")}")}. "
-            + "Clients cannot connect until this is complete. If it is interrupted, run it again, or use --abandon.");
-        for (var reported = clock.GetTimestamp(); progress.Nodes < nodes.Plan.Nodes;)
+        var start = progress.Nodes == 0 ? "Importing" : $"Continuing after {ImportSummary.Count(progress.Nodes, "node")}";
+        context.Output.WriteLine($"{start}. Clients cannot connect until this is complete. If it is interrupted, run it again, or use --abandon.");
+        var reported = context.Clock.GetTimestamp();
+        while (progress.Nodes < nodes.Plan.Nodes)
         {
             var batch = new ImportRequest(Id: nodes.Plan.Id, First: progress.Nodes, Nodes: nodes.Encode(progress.Nodes, progress.BatchBytes));
             progress = await RetryAsync(client, arguments, ImportWire.Nodes, batch).ConfigureAwait(false);
-            if (clock.GetElapsedTime(reported) >= _reportInterval)
+            if (context.Clock.GetElapsedTime(reported) >= _reportInterval)
             {
-                reported = clock.GetTimestamp();
+                reported = context.Clock.GetTimestamp();
                 Report($"{ImportSummary.Count(progress.Nodes, "node")} imported ...");
             }
         }
@@ -111,19 +107,22 @@ internal sealed class ImportCommand(TextWriter output, TextWriter error, TimePro
     /// <summary>Repeats a call while no member is available, as during an election, for as long as the command timeout.</summary>
     private async Task<ImportProgress> RetryAsync(CommandClient client, ImportArguments arguments, string path, ImportRequest request)
     {
-        for (var started = clock.GetTimestamp(); ; await Task.Delay(_retryPause, clock).ConfigureAwait(false))
+        var started = context.Clock.GetTimestamp();
+        while (true)
         {
             try
             {
                 return await CallAsync(client, path, request).ConfigureAwait(false);
             }
             catch (RpcException failure)
-                when (failure.StatusCode == StatusCode.Unavailable && clock.GetElapsedTime(started) < arguments.Connection.RequestTimeout)
+                when (failure.StatusCode == StatusCode.Unavailable && context.Clock.GetElapsedTime(started) < arguments.Connection.RequestTimeout)
             {
                 Report($"{failure.Status.Detail}; trying again");
             }
+
+            await Task.Delay(_retryPause, context.Clock).ConfigureAwait(false);
         }
     }
 
-    private void Report(string line) => error.WriteLine(Terminal.Printable(line));
+    private void Report(string line) => context.Error.WriteLine(Terminal.Printable(line));
 }

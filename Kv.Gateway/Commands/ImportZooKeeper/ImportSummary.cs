@@ -1,7 +1,7 @@
 using System.Globalization;
-using Kv.Gateway.ZooKeeper.Import.Files;
+using Kv.Gateway.Commands.ImportZooKeeper.Files;
 
-namespace Kv.Gateway.ZooKeeper.Import;
+namespace Kv.Gateway.Commands.ImportZooKeeper;
 
 /// <summary>Describes what was read from ZooKeeper's files, and what is left out.</summary>
 internal static class ImportSummary
@@ -11,7 +11,10 @@ internal static class ImportSummary
     /// <summary>Returns the lines of the summary. They contain paths from the files, which are not escaped yet.</summary>
     public static IEnumerable<string> Of(LoadedTree loaded)
     {
-        var (nodes, bytes, containers, expiring) = (0L, 0L, 0L, 0L);
+        var nodes = 0L;
+        var bytes = 0L;
+        var containers = 0L;
+        var expiring = 0L;
         var schemes = new SortedDictionary<string, (long Nodes, string First)>(StringComparer.Ordinal);
         foreach (var (path, node) in loaded.Tree.Walk())
         {

@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Kv.Actors.Adapters.ZooKeeper.Import;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
-using Kv.Gateway.ZooKeeper.Import.Files;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
+using Kv.Gateway.Commands.ImportZooKeeper.Files;
 
-namespace Kv.Gateway.ZooKeeper.Import;
+namespace Kv.Gateway.Commands.ImportZooKeeper;
 
 /// <summary>Encodes the nodes of a tree in batches, parents first. The same tree always gives the same order and the same plan.</summary>
 internal sealed class NodeBatches
@@ -17,7 +17,10 @@ internal sealed class NodeBatches
     {
         _nodes = [.. loaded.Tree.Walk()];
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var (writer, bytes, largest, largestPath) = (new JuteWriter(), 0L, 0, "");
+        var writer = new JuteWriter();
+        var bytes = 0L;
+        var largest = 0;
+        var largestPath = "";
         foreach (var node in _nodes.Select(Convert))
         {
             if (node.Problem is { } problem)
@@ -29,11 +32,16 @@ internal sealed class NodeBatches
             node.WriteTo(writer);
             hash.AppendData(writer.Written.Span);
             bytes += writer.Length;
-            (largest, largestPath) = writer.Length > largest ? (writer.Length, node.ShortPath) : (largest, largestPath);
+            if (writer.Length > largest)
+            {
+                largest = writer.Length;
+                largestPath = node.ShortPath;
+            }
         }
 
         var lastZxid = loaded.LastZxid + 1;                    // the deletion of the ephemeral nodes
-        var id = (BinaryPrimitives.ReadInt64LittleEndian(hash.GetCurrentHash()) ^ (lastZxid << 1)) | 1;        // never 0
+        var contentHash = BinaryPrimitives.ReadInt64LittleEndian(hash.GetCurrentHash());
+        var id = (contentHash ^ (lastZxid << 1)) | 1;        // never 0
         Plan = new ImportPlan(id, lastZxid, _nodes.Count, bytes, largest, largestPath);
     }
 
@@ -57,9 +65,16 @@ internal sealed class NodeBatches
         return batch.Written.ToArray();
     }
 
+    private static NodeKind KindOf(SavedNode node) => node switch
+    {
+        { IsContainer: true } => NodeKind.Container,
+        { TtlMilliseconds: not 0 } => NodeKind.Ttl,
+        _ => NodeKind.Persistent,
+    };
+
     private static ImportedNode Convert((string Path, SavedNode Node) saved) => new(saved.Path, new TreeNode
     {
-        Kind = saved.Node.IsContainer ? NodeKind.Container : saved.Node.TtlMilliseconds != 0 ? NodeKind.Ttl : NodeKind.Persistent,
+        Kind = KindOf(saved.Node),
         OwnerOrTtl = saved.Node.TtlMilliseconds,
         Czxid = saved.Node.Czxid,
         Mzxid = saved.Node.Mzxid,

@@ -4,40 +4,60 @@ using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Node;
 using Kv.Actors.State;
 using Kv.Gateway.Config;
+using Kv.Gateway.Hosting;
 using Kv.Gateway.S3;
 using Kv.Persistence.Io;
 
-namespace Kv.Gateway.Hosting;
+namespace Kv.Gateway.Commands.Recover;
 
 /// <summary>The command <c>recover</c>: disaster recovery on a stopped member. It explains the consequences and asks for confirmation first.</summary>
-/// <remarks><code>
-///  recover FLAGS                         a majority of the members is gone: this one continues alone
-///  recover --restore-from=BACKUP FLAGS   the whole cluster is gone: this member bootstraps a new one from a backup
-///  recover --put-back[=NUMBER] FLAGS     undoes a restore or a repair on this member
-/// </code></remarks>
 /// <param name="options">The member's options.</param>
 /// <param name="request">The parsed command line.</param>
 /// <param name="input">Provides the confirmation.</param>
 /// <param name="output">Receives all text.</param>
-internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest request, TextReader input, TextWriter output)
+internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments request, TextReader input, TextWriter output)
 {
-    /// <summary>The command's name, which is the first argument.</summary>
-    public const string Name = "recover";
-
     private const string Bumped = "The revision is raised and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
         NotBumped = "Clients cannot detect that the revision goes back: restart all that watch or cache revisions, such as those of Kubernetes.";
 
     private bool _hasDownloaded;
 
-    /// <summary>Runs the command.</summary>
+    public static CommandDefinition Definition { get; } = new(
+        "recover", "After a disaster: makes a stopped member continue alone, restores a backup, or puts earlier data back.", RecoverArguments.Usage,
+        ParseAndRunAsync)
+    {
+        AsksForHelp = RecoverArguments.AsksForHelp,
+    };
+
+    private static Task<int> ParseAndRunAsync(IReadOnlyList<string> arguments, CommandContext context)
+    {
+        if (RecoverArguments.TryRead(arguments, out var parsed) is { } refused)
+        {
+            return context.RunServerActionAsync(refused);
+        }
+
+        var action = ConfigSources.Resolve(parsed.Flags, context.Environment, File.ReadAllText);
+        if (action is not ConfigResult.Run member)
+        {
+            return context.RunServerActionAsync(action);
+        }
+
+        return new RecoverCommand(member.Options, parsed, context.OpenInput(), context.Output).RunAsync();
+    }
+
     /// <returns>The exit code: 1 if nothing was changed.</returns>
-    public async Task<int> RunAsync()
+    private async Task<int> RunAsync()
     {
         MemberRecovery? recovery = null;
         try
         {
             recovery = new MemberRecovery([request.Hocon, options.HoconOverlay, options.HoconText], PhysicalDisk.Instance, TimeProvider.System);
-            var step = request.PutBack is { } set ? PutBackAsync(recovery, set) : recovery.Restores ? RestoreAsync(recovery) : ContinueAloneAsync(recovery);
+            var step = request.PutBack switch
+            {
+                { } set => PutBackAsync(recovery, set),
+                null when recovery.Restores => RestoreAsync(recovery),
+                null => ContinueAloneAsync(recovery),
+            };
             return await step.ConfigureAwait(false) ? 0 : 1;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
@@ -108,11 +128,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         }
 
         var host = HostServices.Real with { OpenObjectStore = ObjectStores.Open };
-        var backup = await recovery.ReadBackupAsync(host, source =>
-        {
-            _hasDownloaded = true;
-            output.WriteLine($"Downloading {source}");
-        }).ConfigureAwait(false);
+        var reporter = new RestoreReporter(host.Clock, output.WriteLine, output.WriteLine);
+        var backup = await recovery.ReadBackupAsync(host, BeginDownload, reporter).ConfigureAwait(false);
         var existingData = content is null ? "no data" : $"{content}: it is set aside (*.set-aside), and kvactors recover --put-back brings it back";
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"""
             {backup.Path} holds revision {backup.Revision}, {backup.Keys} keys.{Lines("", backup.Warnings)}
@@ -135,6 +152,12 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         return true;
     }
 
+    private void BeginDownload(string source)
+    {
+        _hasDownloaded = true;
+        output.WriteLine($"Downloading {source}");
+    }
+
     private async Task<bool> PutBackAsync(MemberRecovery recovery, int wanted)
     {
         if (recovery.TryEndInterrupted())
@@ -152,11 +175,11 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
 
         // The files of an interrupted command may be partly in the set and partly in use, so neither can be read.
         var withData = recovery.IsPuttingBack ? [sets[0].Number] : await DescribeSetsAsync(recovery, sets).ConfigureAwait(false);
-        var number = wanted == RecoverRequest.Newest ? withData.LastOrDefault() : wanted;
+        var number = wanted == RecoverArguments.Newest ? withData.LastOrDefault() : wanted;
         if (!withData.Contains(number))
         {
             throw new InvalidDataException(
-                wanted == RecoverRequest.Newest ? "no set has data" : FormattableString.Invariant($"there is no set {number} with data"));
+                wanted == RecoverArguments.Newest ? "no set has data" : FormattableString.Invariant($"there is no set {number} with data"));
         }
 
         var choice = recovery.IsPuttingBack ? "a command was interrupted, and this set has the data to return to" : "--put-back=NUMBER chooses another";

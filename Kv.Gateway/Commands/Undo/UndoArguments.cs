@@ -1,10 +1,9 @@
 using System.Globalization;
 using System.Text;
-using Kv.Gateway.Commands;
 using Kv.Gateway.Config;
 using Kv.Gateway.Undo;
 
-namespace Kv.Gateway.Hosting.Undo;
+namespace Kv.Gateway.Commands.Undo;
 
 /// <summary>The command line of <c>kvactors undo</c>.</summary>
 /// <param name="Request">The request for the preview.</param>
@@ -65,8 +64,19 @@ internal sealed record UndoArguments(UndoRequest Request, IReadOnlyList<Uri> End
             : Encoding.UTF8.GetBytes(text);
     }
 
-    private static int ReadLimit(string? text) =>
-        text is null ? UndoWire.DefaultLimit
-        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var limit) && limit <= UndoWire.MaxLimit ? limit
-        : throw new FormatException($"--limit must be a number up to {UndoWire.MaxLimit}, not \"{text}\"");
+    private static int ReadLimit(string? text)
+    {
+        if (text is null)
+        {
+            return UndoWire.DefaultLimit;
+        }
+
+        var isNumber = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var limit);
+        if (!isNumber || limit > UndoWire.MaxLimit)
+        {
+            throw new FormatException($"--limit must be a number up to {UndoWire.MaxLimit}, not \"{text}\"");
+        }
+
+        return limit;
+    }
 }

@@ -1,10 +1,9 @@
 using System.Text.Json;
 using Grpc.Core;
-using Kv.Gateway.Commands;
 using Kv.Gateway.Config;
 using Kv.Gateway.Undo;
 
-namespace Kv.Gateway.Hosting.Undo;
+namespace Kv.Gateway.Commands.Undo;
 
 /// <summary>Calls the undo endpoints of a cluster.</summary>
 /// <param name="endpoints">The members.</param>

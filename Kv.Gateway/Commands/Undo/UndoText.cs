@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Kv.Gateway.Commands;
 using Kv.Gateway.Undo;
 
-namespace Kv.Gateway.Hosting.Undo;
+namespace Kv.Gateway.Commands.Undo;
 
 /// <summary>Formats the reports of an undo for a terminal. Keys and the member's texts cannot move the cursor, hide text or begin a line.</summary>
 internal static class UndoText

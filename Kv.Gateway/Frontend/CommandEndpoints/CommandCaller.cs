@@ -5,7 +5,7 @@ using Kv.Actors.Model;
 using Kv.Actors.State;
 using Kv.Gateway.Audit;
 
-namespace Kv.Gateway.Commands;
+namespace Kv.Gateway.CommandEndpoints;
 
 /// <summary>The user of a request, identified by token or certificate as in a gRPC call.</summary>
 internal sealed class CommandCaller(ServerCallContext credentials, ProtocolContext context, CancellationToken aborted) : IStoreCaller

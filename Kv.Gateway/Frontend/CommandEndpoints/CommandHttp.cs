@@ -3,7 +3,7 @@ using System.Text.Json;
 using Grpc.Core;
 using Kv.Gateway.Http;
 
-namespace Kv.Gateway.Commands;
+namespace Kv.Gateway.CommandEndpoints;
 
 /// <summary>The member's side of a client command: checks and reads its requests, and sends lines of JSON.</summary>
 internal static class CommandHttp

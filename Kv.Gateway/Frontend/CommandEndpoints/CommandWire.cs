@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Kv.Gateway.Commands;
+namespace Kv.Gateway.CommandEndpoints;
 
 /// <summary>The JSON messages that the endpoints of all client commands share.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true)]

@@ -1,4 +1,4 @@
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>The checksum of ZooKeeper's files (RFC 1950, section 8).</summary>
 internal static class Adler32

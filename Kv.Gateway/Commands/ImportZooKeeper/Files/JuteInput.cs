@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>Reads the values of ZooKeeper's files from a stream or an array. Numbers are big-endian; bytes, strings and lists begin with a count.</summary>
 /// <remarks>
@@ -19,10 +19,19 @@ internal sealed class JuteInput
     private uint _checksum = Adler32.Empty;
 
     /// <param name="source">Read ahead, and not closed.</param>
-    public JuteInput(Stream source) => (_source, _buffer) = (source, new byte[BufferBytes]);
+    public JuteInput(Stream source)
+    {
+        _source = source;
+        _buffer = new byte[BufferBytes];
+    }
 
     /// <param name="bytes">The whole input.</param>
-    public JuteInput(byte[] bytes) => (_source, _buffer, _end) = (Stream.Null, bytes, bytes.Length);
+    public JuteInput(byte[] bytes)
+    {
+        _source = Stream.Null;
+        _buffer = bytes;
+        _end = bytes.Length;
+    }
 
     /// <summary>The number of bytes consumed.</summary>
     public long Offset => _bufferOffset + _next;
@@ -30,7 +39,8 @@ internal sealed class JuteInput
     /// <summary>Returns the Adler-32 of the bytes consumed.</summary>
     public uint Checksum()
     {
-        (_checksum, _summed) = (Adler32.Append(_checksum, _buffer.AsSpan(_summed.._next)), _next);
+        _checksum = Adler32.Append(_checksum, _buffer.AsSpan(_summed.._next));
+        _summed = _next;
         return _checksum;
     }
 
@@ -41,23 +51,37 @@ internal sealed class JuteInput
     public long ReadLong() => BinaryPrimitives.ReadInt64BigEndian(Take(sizeof(long)));
 
     /// <summary>Reads the length of a list or of bytes; -1 means null.</summary>
-    public int ReadCount() => ReadInt() is var count && count >= -1 && count <= Array.MaxLength
-        ? count
-        : throw new InvalidDataException($"{count} is not a valid length");
+    public int ReadCount()
+    {
+        var count = ReadInt();
+        if (count < -1 || count > Array.MaxLength)
+        {
+            throw new InvalidDataException($"{count} is not a valid length");
+        }
+
+        return count;
+    }
 
     /// <summary>Reads a count and as many bytes.</summary>
-    public byte[]? ReadBuffer() => ReadCount() is >= 0 and var length ? ReadBytes(length) : null;
+    public byte[]? ReadBuffer()
+    {
+        var length = ReadCount();
+        return length >= 0 ? ReadBytes(length) : null;
+    }
 
     /// <summary>Reads a string. Null is read as empty.</summary>
     public string ReadString()
     {
         var length = Math.Max(0, ReadCount());
-        return length > Array.MaxLength / 4
-            ? throw new InvalidDataException($"{length} is not a valid length of a string")
-            : Encoding.UTF8.GetString(length <= _end - _next ? Take(length) : ReadBytes(length));
+        if (length > Array.MaxLength / 4)
+        {
+            throw new InvalidDataException($"{length} is not a valid length of a string");
+        }
+
+        var isBuffered = length <= _end - _next;
+        return Encoding.UTF8.GetString(isBuffered ? Take(length) : ReadBytes(length));
     }
 
-    /// <summary>Reads an access control list.</summary>
     public SavedAcl[] ReadAcl()
     {
         var entries = new List<SavedAcl>(1);
@@ -102,9 +126,17 @@ internal sealed class JuteInput
         {
             Checksum();
             _buffer.AsSpan(_next.._end).CopyTo(_buffer);
-            (_bufferOffset, _end, _next, _summed) = (Offset, _end - _next, 0, 0);
+            _bufferOffset += _next;
+            _end -= _next;
+            _next = 0;
+            _summed = 0;
             var read = _source.Read(_buffer.AsSpan(_end));
-            _end += read > 0 ? read : throw new InvalidDataException("the data ends too early");
+            if (read <= 0)
+            {
+                throw new InvalidDataException("the data ends too early");
+            }
+
+            _end += read;
         }
     }
 }

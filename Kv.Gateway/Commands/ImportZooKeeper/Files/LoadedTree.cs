@@ -1,4 +1,4 @@
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>The tree of a stopped ZooKeeper, without the parts that are not imported.</summary>
 /// <param name="Tree">The nodes, each with an ACL.</param>

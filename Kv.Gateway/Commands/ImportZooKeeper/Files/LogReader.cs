@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>Splits a transaction log of ZooKeeper into verified records.</summary>
 /// <remarks><code>
@@ -30,7 +30,8 @@ internal static class LogReader
         var offset = 0L;
         try
         {
-            if (!Magic.StartsWith(input.ReadBytes((int)Math.Min(end, Magic.Length))))
+            var firstBytes = input.ReadBytes((int)Math.Min(end, Magic.Length));
+            if (!Magic.StartsWith(firstBytes))
             {
                 throw new InvalidDataException("it does not begin like a transaction log of ZooKeeper, with ZKLG and version 2");
             }
@@ -41,9 +42,11 @@ internal static class LogReader
             }
 
             input.ReadLong();
-            while ((offset = input.Offset) < end)
+            while (input.Offset < end)
             {
-                if (ReadRecord(input, end) is not var (transaction, checksum))
+                offset = input.Offset;
+                var record = ReadRecord(input, end);
+                if (record is not var (transaction, checksum))
                 {
                     return offset;
                 }
@@ -65,7 +68,8 @@ internal static class LogReader
         var buffer = new byte[Math.Min(file.Length, 64 * 1024)];
         for (var end = file.Length; end > 0; end -= buffer.Length)
         {
-            var start = file.Position = Math.Max(0, end - buffer.Length);
+            var start = Math.Max(0, end - buffer.Length);
+            file.Position = start;
             var part = buffer.AsSpan(0, (int)(end - start));
             file.ReadExactly(part);
             if (part.LastIndexOfAnyExcept((byte)0) is >= 0 and var last)
@@ -85,7 +89,8 @@ internal static class LogReader
             return null;
         }
 
-        var (checksum, length) = (input.ReadLong(), input.ReadInt());
+        var checksum = input.ReadLong();
+        var length = input.ReadInt();
         if (checksum >>> 32 != 0 || length < MinTransactionBytes || length > Array.MaxLength)
         {
             throw new InvalidDataException(checksum == 0 && length == 0
@@ -95,15 +100,28 @@ internal static class LogReader
 
         if (length >= end - input.Offset)
         {
-            return HasCompleteRecord(input.ReadBytes((int)(end - input.Offset)), (uint)checksum)
-                ? throw new InvalidDataException($"the record's length is damaged: {length} bytes would reach beyond the last record")
-                : null;
+            var rest = input.ReadBytes((int)(end - input.Offset));
+            if (HasCompleteRecord(rest, (uint)checksum))
+            {
+                throw new InvalidDataException($"the record's length is damaged: {length} bytes would reach beyond the last record");
+            }
+
+            return null;
         }
 
         var transaction = input.ReadBytes(length);
-        return Adler32.Append(Adler32.Empty, transaction) != checksum ? throw new InvalidDataException("the record's checksum is wrong")
-            : input.ReadByte() != EndOfRecord ? throw new InvalidDataException("the record lacks its last byte, 0x42")
-            : (transaction, (uint)checksum);
+        if (Adler32.Append(Adler32.Empty, transaction) != checksum)
+        {
+            throw new InvalidDataException("the record's checksum is wrong");
+        }
+
+        var lastByte = input.ReadByte();
+        if (lastByte != EndOfRecord)
+        {
+            throw new InvalidDataException("the record lacks its last byte, 0x42");
+        }
+
+        return (transaction, (uint)checksum);
     }
 
     /// <summary>Tells a damaged length from an interrupted write: whether the rest of the data is the whole record, or contains a later one.</summary>
@@ -116,8 +134,14 @@ internal static class LogReader
 
         // Only the framing is checked, because a checksum for each candidate would take quadratic time.
         ReadOnlySpan<byte> border = [EndOfRecord, 0, 0, 0, 0];
-        while (rest.IndexOf(border) is >= 0 and var found && (rest = rest[(found + 1)..]).Length > RecordHeaderBytes)
+        for (var found = rest.IndexOf(border); found >= 0; found = rest.IndexOf(border))
         {
+            rest = rest[(found + 1)..];
+            if (rest.Length <= RecordHeaderBytes)
+            {
+                return false;
+            }
+
             var length = BinaryPrimitives.ReadInt32BigEndian(rest[sizeof(long)..]);
             if (length >= MinTransactionBytes && length < rest.Length - RecordHeaderBytes && rest[RecordHeaderBytes + length] == EndOfRecord)
             {

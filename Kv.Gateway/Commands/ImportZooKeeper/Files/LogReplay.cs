@@ -1,4 +1,4 @@
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>Applies the transactions of ZooKeeper's log to a tree, and checks that none is missing.</summary>
 /// <remarks><code>
@@ -50,22 +50,22 @@ internal sealed class LogReplay(SavedTree tree, long? snapshotZxid)
     public void Apply(byte[] transaction, uint checksum)
     {
         var input = new JuteInput(transaction);
-        var (session, _, zxid, time) = (input.ReadLong(), input.ReadInt(), input.ReadLong(), input.ReadLong());
-        if (zxid <= snapshotZxid || (_applied.TryGetValue(zxid, out var earlier) && earlier == checksum))
+        var session = input.ReadLong();
+        input.ReadInt();                                       // the xid
+        var zxid = input.ReadLong();
+        var time = input.ReadLong();
+        var isInSnapshot = zxid <= snapshotZxid;
+        var isRepeated = _applied.TryGetValue(zxid, out var earlier) && earlier == checksum;
+        if (isInSnapshot || isRepeated)
         {
             return;
         }
 
-        // The upper half of a zxid is the leader's epoch, and the lower half restarts at 1 with each leader.
-        if (zxid != LastZxid + 1 && !(zxid > LastZxid && (int)zxid == 1))
-        {
-            throw new InvalidDataException(zxid <= LastZxid ? $"zxid 0x{zxid:x} follows 0x{LastZxid:x}, so the files are from different histories"
-                : snapshotZxid is null && Count == 0 ? $"there is no valid snapshot, and the log only begins at zxid 0x{zxid:x}"
-                : $"the transactions between zxid 0x{LastZxid:x} and 0x{zxid:x} are missing");
-        }
-
-        (LastZxid, _applied[zxid]) = (zxid, checksum);
-        var (header, type) = (new Header(session, zxid, time), (TransactionType)input.ReadInt());
+        CheckContinuesHistory(zxid);
+        LastZxid = zxid;
+        _applied[zxid] = checksum;
+        var header = new Header(session, zxid, time);
+        var type = (TransactionType)input.ReadInt();
         if (type == TransactionType.Multi)
         {
             ApplyMulti(header, input);
@@ -78,6 +78,29 @@ internal sealed class LogReplay(SavedTree tree, long? snapshotZxid)
         {
             Apply(header, type, input);
         }
+    }
+
+    private void CheckContinuesHistory(long zxid)
+    {
+        // The upper half of a zxid is the leader's epoch, and the lower half restarts at 1 with each leader.
+        var isNext = zxid == LastZxid + 1;
+        var beginsEpoch = zxid > LastZxid && (int)zxid == 1;
+        if (isNext || beginsEpoch)
+        {
+            return;
+        }
+
+        if (zxid <= LastZxid)
+        {
+            throw new InvalidDataException($"zxid 0x{zxid:x} follows 0x{LastZxid:x}, so the files are from different histories");
+        }
+
+        if (snapshotZxid is null && Count == 0)
+        {
+            throw new InvalidDataException($"there is no valid snapshot, and the log only begins at zxid 0x{zxid:x}");
+        }
+
+        throw new InvalidDataException($"the transactions between zxid 0x{LastZxid:x} and 0x{zxid:x} are missing");
     }
 
     private void ApplyMulti(Header header, JuteInput input)
@@ -121,16 +144,22 @@ internal sealed class LogReplay(SavedTree tree, long? snapshotZxid)
                 Expect(tree.Delete(path, header.Zxid), path);
                 break;
             case TransactionType.SetData or TransactionType.Reconfig:
-                if (Find(input.ReadString()) is { } written)
+                var written = Find(input.ReadString());
+                if (written is not null)
                 {
-                    (written.Data, written.Version, written.Mzxid, written.Mtime) = (input.ReadBuffer(), input.ReadInt(), header.Zxid, header.Time);
+                    written.Data = input.ReadBuffer();
+                    written.Version = input.ReadInt();
+                    written.Mzxid = header.Zxid;
+                    written.Mtime = header.Time;
                 }
 
                 break;
             case TransactionType.SetAcl:
-                if (Find(input.ReadString()) is { } guarded)
+                var guarded = Find(input.ReadString());
+                if (guarded is not null)
                 {
-                    (guarded.Acl, guarded.Aversion) = (input.ReadAcl(), input.ReadInt());
+                    guarded.Acl = input.ReadAcl();
+                    guarded.Aversion = input.ReadInt();
                 }
 
                 break;
@@ -157,8 +186,13 @@ internal sealed class LogReplay(SavedTree tree, long? snapshotZxid)
             Ctime = header.Time,
             Mtime = header.Time,
             IsContainer = type == TransactionType.CreateContainer,
-            Session = type is TransactionType.Create or TransactionType.Create2 && input.ReadByte() != 0 ? header.Session : 0,
         };
+        if (type is TransactionType.Create or TransactionType.Create2)
+        {
+            var isEphemeral = input.ReadByte() != 0;
+            node.Session = isEphemeral ? header.Session : 0;
+        }
+
         var creations = input.ReadInt();
         node.TtlMilliseconds = type == TransactionType.CreateTtl ? input.ReadLong() : 0;
         Expect(tree.Create(path, node, creations), path);

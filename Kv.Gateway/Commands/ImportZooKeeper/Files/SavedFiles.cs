@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>A snapshot or log file, with the zxid in its name and the facts that reveal a change.</summary>
 internal sealed record SavedFile(string Path, long Zxid, long Length, DateTime Written)
@@ -16,8 +16,10 @@ internal sealed partial class SavedFiles
 
     private SavedFiles(string snapshotFolder, string logFolder)
     {
-        (SnapshotFolder, LogFolder) = (snapshotFolder, logFolder);
-        (Snapshots, Logs) = (List(snapshotFolder, "snapshot."), List(logFolder, "log."));
+        SnapshotFolder = snapshotFolder;
+        LogFolder = logFolder;
+        Snapshots = List(snapshotFolder, "snapshot.");
+        Logs = List(logFolder, "log.");
     }
 
     public string SnapshotFolder { get; }
@@ -58,11 +60,26 @@ internal sealed partial class SavedFiles
         }
     }
 
-    private static string FolderOf(string directory) =>
-        Path.Combine(directory, VersionFolder) is var inner && Directory.Exists(inner) ? inner
-        : File.Exists(directory) ? throw new IOException($"{directory} is a file: give ZooKeeper's directory, because the snapshot and the logs are needed")
-        : Directory.Exists(directory) ? directory
-        : throw new DirectoryNotFoundException($"the directory {directory} does not exist, or this user may not read it");
+    private static string FolderOf(string directory)
+    {
+        var inner = Path.Combine(directory, VersionFolder);
+        if (Directory.Exists(inner))
+        {
+            return inner;
+        }
+
+        if (File.Exists(directory))
+        {
+            throw new IOException($"{directory} is a file: give ZooKeeper's directory, because the snapshot and the logs are needed");
+        }
+
+        if (!Directory.Exists(directory))
+        {
+            throw new DirectoryNotFoundException($"the directory {directory} does not exist, or this user may not read it");
+        }
+
+        return directory;
+    }
 
     private List<SavedFile> List(string folder, string prefix)
     {

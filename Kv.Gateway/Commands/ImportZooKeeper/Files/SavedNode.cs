@@ -1,4 +1,4 @@
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>An entry of an access control list in ZooKeeper's files.</summary>
 internal readonly record struct SavedAcl(int Rights, string Scheme, string Id);

@@ -1,4 +1,4 @@
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>ZooKeeper's nodes and sessions while its files are read. An operation costs as much as reading its path.</summary>
 /// <remarks>
@@ -43,12 +43,14 @@ internal sealed class SavedTree
             return null;
         }
 
-        (parent.Children ??= new(StringComparer.Ordinal))[name] = node;
+        parent.Children ??= new(StringComparer.Ordinal);
+        parent.Children[name] = node;
         if (node.Session != 0)
         {
             if (!_ephemerals.TryGetValue(node.Session, out var paths))
             {
-                _ephemerals[node.Session] = paths = new(StringComparer.Ordinal);
+                paths = new(StringComparer.Ordinal);
+                _ephemerals[node.Session] = paths;
             }
 
             paths.Add(path);
@@ -58,18 +60,18 @@ internal sealed class SavedTree
     }
 
     /// <summary>Replays a creation.</summary>
-    /// <param name="path">The node's path.</param>
-    /// <param name="node">The new node.</param>
     /// <param name="creations">The parent's <see cref="SavedNode.Creations"/> afterwards.</param>
     /// <returns>False if the parent is missing.</returns>
     public bool Create(string path, SavedNode node, int creations)
     {
-        if (Put(path, node) is not { } parent)
+        var parent = Put(path, node);
+        if (parent is null)
         {
             return false;
         }
 
-        (parent.Creations, parent.Pzxid) = (Math.Max(parent.Creations, creations), Math.Max(parent.Pzxid, node.Czxid));
+        parent.Creations = Math.Max(parent.Creations, creations);
+        parent.Pzxid = Math.Max(parent.Pzxid, node.Czxid);
         return true;
     }
 
@@ -91,7 +93,24 @@ internal sealed class SavedTree
     public int CloseSession(long session, long zxid)
     {
         Sessions.Remove(session);
-        return _ephemerals.Remove(session, out var paths) ? paths.Count(path => Find(path)?.Session == session && Delete(path, zxid)) : 0;
+        _ephemerals.Remove(session, out var paths);
+        if (paths is null)
+        {
+            return 0;
+        }
+
+        var deleted = 0;
+        foreach (var path in paths)
+        {
+            var isStillOwned = Find(path)?.Session == session;
+            if (isStillOwned)
+            {
+                Delete(path, zxid);
+                deleted++;
+            }
+        }
+
+        return deleted;
     }
 
     /// <summary>Ends all sessions, including those that only an ephemeral node names.</summary>
@@ -125,13 +144,15 @@ internal sealed class SavedTree
 
         var node = Root;
         var rest = path.AsSpan(1);
-        for (int slash; (slash = rest.IndexOf('/')) >= 0; rest = rest[(slash + 1)..])
+        for (var slash = rest.IndexOf('/'); slash >= 0; slash = rest.IndexOf('/'))
         {
             if (node.Children is null || !node.Children.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(rest[..slash], out node))
             {
                 name = "";
                 return null;
             }
+
+            rest = rest[(slash + 1)..];
         }
 
         name = rest.ToString();

@@ -1,6 +1,6 @@
 using Snappier;
 
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>Decompresses the stream format of snappy-java, which differs from Snappy's standard framing.</summary>
 /// <remarks><code>

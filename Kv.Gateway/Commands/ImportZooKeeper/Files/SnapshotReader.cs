@@ -1,6 +1,6 @@
 using System.IO.Compression;
 
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>Reads a snapshot of ZooKeeper, which may be compressed with gzip or Snappy.</summary>
 /// <remarks><code>
@@ -40,9 +40,12 @@ internal static class SnapshotReader
         Span<byte> first = stackalloc byte[SnappyInput.Magic.Length];
         first = first[..file.ReadAtLeast(first, first.Length, throwOnEndOfStream: false)];
         file.Position = 0;
-        return first is [0x1f, 0x8b, ..] ? new GZipStream(file, CompressionMode.Decompress, leaveOpen: true)
-            : first.SequenceEqual(SnappyInput.Magic) ? new SnappyInput(file)
-            : null;
+        if (first is [0x1f, 0x8b, ..])
+        {
+            return new GZipStream(file, CompressionMode.Decompress, leaveOpen: true);
+        }
+
+        return first.SequenceEqual(SnappyInput.Magic) ? new SnappyInput(file) : null;
     }
 
     private static SavedTree Read(JuteInput input)
@@ -63,21 +66,35 @@ internal static class SnapshotReader
         var acls = new Dictionary<long, SavedAcl[]> { [-1] = SavedNode.OpenAcl };
         for (var left = input.ReadCount(); left > 0; left--)
         {
-            acls[input.ReadLong()] = input.ReadAcl();
+            var number = input.ReadLong();
+            acls[number] = input.ReadAcl();
         }
 
-        var tree = input.ReadString().Length == 0
-            ? new SavedTree(ReadNode(input, acls, sessions)) { Sessions = sessions }
-            : throw new InvalidDataException("the first node is not the root");
+        var firstPath = input.ReadString();
+        if (firstPath.Length != 0)
+        {
+            throw new InvalidDataException("the first node is not the root");
+        }
+
+        var tree = new SavedTree(ReadNode(input, acls, sessions)) { Sessions = sessions };
         for (var path = input.ReadString(); path != "/"; path = input.ReadString())
         {
-            if (tree.Put(path, ReadNode(input, acls, sessions)) is null)
+            var node = ReadNode(input, acls, sessions);
+            var parent = tree.Put(path, node);
+            if (parent is null)
             {
                 throw new InvalidDataException($"the node {path[..Math.Min(path.Length, 200)]} has no parent");
             }
         }
 
-        return input.Checksum() == input.ReadLong() ? tree : throw new InvalidDataException("the checksum is wrong");
+        var computedChecksum = input.Checksum();
+        var storedChecksum = input.ReadLong();
+        if (computedChecksum != storedChecksum)
+        {
+            throw new InvalidDataException("the checksum is wrong");
+        }
+
+        return tree;
     }
 
     private static SavedNode ReadNode(JuteInput input, Dictionary<long, SavedAcl[]> acls, HashSet<long> sessions)

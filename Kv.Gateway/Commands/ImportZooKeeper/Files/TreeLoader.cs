@@ -1,4 +1,4 @@
-namespace Kv.Gateway.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 
 /// <summary>Rebuilds the tree of a stopped ZooKeeper from its newest valid snapshot and the logs after it.</summary>
 internal sealed class TreeLoader
@@ -9,8 +9,11 @@ internal sealed class TreeLoader
     /// <summary>The newest snapshot that is damaged, and the error.</summary>
     private (SavedFile File, string Error)? _damaged;
 
-    private TreeLoader(SavedFiles files) =>
-        (_files, _notes) = (files, [.. files.Ignored.Select(static path => $"{path} was ignored: ZooKeeper does not use such names.")]);
+    private TreeLoader(SavedFiles files)
+    {
+        _files = files;
+        _notes = [.. files.Ignored.Select(static path => $"{path} was ignored: ZooKeeper does not use such names.")];
+    }
 
     /// <summary>Reads the files.</summary>
     /// <param name="files">The listing.</param>
@@ -68,28 +71,43 @@ internal sealed class TreeLoader
         }
 
         var last = Math.Max(replay.LastZxid, shown);
-        var loaded = new LoadedTree(tree, last)
+        var sessions = tree.Sessions.Count;
+        var ephemerals = tree.CloseAllSessions(last + 1);
+        var quotas = DropBuiltInNodes(tree);
+        var withoutAcl = tree.Walk().FirstOrDefault(static one => one.Node.Acl is null).Path;
+        if (withoutAcl is not null)
+        {
+            throw new InvalidDataException($"{snapshot?.Path}: the ACL of {withoutAcl} is missing");
+        }
+
+        return new LoadedTree(tree, last)
         {
             Snapshot = snapshot,
             Transactions = replay.Count,
-            Sessions = tree.Sessions.Count,
-            Ephemerals = tree.CloseAllSessions(last + 1),
-            Quotas = DropBuiltInNodes(tree),
+            Sessions = sessions,
+            Ephemerals = ephemerals,
+            Quotas = quotas,
             Notes = _notes,
         };
-        return tree.Walk().FirstOrDefault(static one => one.Node.Acl is null).Path is { } path
-            ? throw new InvalidDataException($"{snapshot?.Path}: the ACL of {path} is missing")
-            : loaded;
     }
 
     /// <returns>The number of quotas.</returns>
     private static int DropBuiltInNodes(SavedTree tree)
     {
         var builtIn = tree.Find("/zookeeper")?.Children;
-        builtIn?.Remove("config");
-        return builtIn is not null && builtIn.Remove("quota", out var quota)
-            ? new SavedTree(quota).Walk().Count(static one => one.Path.EndsWith("/zookeeper_limits", StringComparison.Ordinal))
-            : 0;
+        if (builtIn is null)
+        {
+            return 0;
+        }
+
+        builtIn.Remove("config");
+        builtIn.Remove("quota", out var quota);
+        if (quota is null)
+        {
+            return 0;
+        }
+
+        return new SavedTree(quota).Walk().Count(static one => one.Path.EndsWith("/zookeeper_limits", StringComparison.Ordinal));
     }
 
     private (SavedFile? Snapshot, SavedTree Tree) ReadSnapshot()
@@ -117,17 +135,21 @@ internal sealed class TreeLoader
     {
         // A log is named after its first transaction, so the next transaction is in the last log that does not begin after it.
         var next = replay.LastZxid + 1;
-        foreach (var log in _files.Logs.Skip(_files.Logs.Count(log => log.Zxid <= next) - 1))
+        var firstNeeded = _files.Logs.Count(log => log.Zxid <= next) - 1;
+        foreach (var log in _files.Logs.Skip(firstNeeded))
         {
             using var file = log.Open();
-            if (LogReader.Read(file, log.Path, replay.Apply) is { } torn)
+            var torn = LogReader.Read(file, log.Path, replay.Apply);
+            if (torn is not null)
             {
                 _notes.Add($"{log.Path} ends with an incomplete record at offset {torn}, which was skipped. A crash of ZooKeeper leaves such a record.");
             }
         }
 
         // A snapshot at the start of an epoch is named after a zxid that no transaction has.
-        var needed = Math.Max(shown, _damaged is var (damaged, _) && (int)damaged.Zxid != 0 ? damaged.Zxid : 0);
+        var damagedZxid = _damaged?.File.Zxid ?? 0;
+        var isStartOfEpoch = (int)damagedZxid == 0;
+        var needed = Math.Max(shown, isStartOfEpoch ? 0 : damagedZxid);
         if (replay.LastZxid < needed)
         {
             throw new InvalidDataException(

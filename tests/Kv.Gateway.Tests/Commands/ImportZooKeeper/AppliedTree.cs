@@ -1,12 +1,12 @@
 using Kv.Actors.Adapters.ZooKeeper.Import;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
-using Kv.Gateway.ZooKeeper.Import.Files;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
+using Kv.Gateway.Commands.ImportZooKeeper.Files;
 
-namespace Kv.Gateway.Tests.ZooKeeper.Import;
+namespace Kv.Gateway.Tests.Commands.ImportZooKeeper;
 
 /// <summary>A state machine to which a test applies the entries of an import.</summary>
 internal sealed class AppliedTree

@@ -1,11 +1,11 @@
 using System.Net;
 using System.Text.Json;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.ZooKeeperTree;
 using Kv.Gateway.ZooKeeper.Import;
 using Kv.Testing.Processes;
 using Xunit;
 
-namespace Kv.Gateway.Tests.ZooKeeper.Import;
+namespace Kv.Gateway.Tests.Commands.ImportZooKeeper;
 
 /// <summary>Tests the command line, and the command's calls to a stand-in for a member that loses responses.</summary>
 public sealed class ImportCommandTests : IDisposable

@@ -2,7 +2,7 @@ using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
-namespace Kv.Gateway.Tests.ZooKeeper.Import;
+namespace Kv.Gateway.Tests.Commands.ImportZooKeeper;
 
 /// <summary>Tests the command's calls to a real member.</summary>
 [SystemTier]

@@ -1,13 +1,12 @@
-using Kv.Gateway.ZooKeeper.Import;
-using Kv.Gateway.ZooKeeper.Import.Files;
+using Kv.Gateway.Commands.ImportZooKeeper.Files;
 using Xunit;
 
-namespace Kv.Gateway.Tests.ZooKeeper.Import;
+namespace Kv.Gateway.Tests.Commands.ImportZooKeeper;
 
 /// <summary>A temporary data directory of ZooKeeper. <c>Fixtures/MakeFixtures.java</c> describes the files that it can begin with.</summary>
 internal sealed class SampleDirectory : IDisposable
 {
-    private static readonly string _fixtures = Path.Combine(Repository.Root, "tests/Kv.Gateway.Tests/Protocols/ZooKeeper/Import/Fixtures");
+    private static readonly string _fixtures = Path.Combine(Repository.Root, "tests/Kv.Gateway.Tests/Commands/ImportZooKeeper/Fixtures");
 
     public SampleDirectory(bool isEmpty = false)
     {
@@ -50,10 +49,9 @@ internal sealed class SampleDirectory : IDisposable
     /// <summary>Runs <c>import-zookeeper</c>, with this directory in place of <c>DIR</c>, and checks its exit code and a part of its output.</summary>
     public async Task AssertImportEndsAsync(int code, string text, params string[] arguments)
     {
-        using var output = new StringWriter();
-        var actual = await new ImportCommand(output, output, TimeProvider.System)
-            .RunAsync([.. arguments.Select(argument => argument.Replace("DIR", Root, StringComparison.Ordinal))], new Dictionary<string, string>());
-        Assert.True(actual == code && output.ToString().Contains(text, StringComparison.Ordinal), $"exit code {actual}:\n{output}");
+        var run = await CommandRun.OfAsync(["import-zookeeper", .. arguments.Select(argument => argument.Replace("DIR", Root, StringComparison.Ordinal))]);
+        var output = run.Output + run.Error;
+        Assert.True(run.ExitCode == code && output.Contains(text, StringComparison.Ordinal), $"exit code {run.ExitCode}:\n{output}");
     }
 
     public void Dispose() => Directory.Delete(Root, recursive: true);

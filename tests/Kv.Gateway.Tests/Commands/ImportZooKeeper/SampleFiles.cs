@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Text;
-using Kv.Gateway.ZooKeeper.Import.Files;
+using Kv.Gateway.Commands.ImportZooKeeper.Files;
 
-namespace Kv.Gateway.Tests.ZooKeeper.Import;
+namespace Kv.Gateway.Tests.Commands.ImportZooKeeper;
 
 /// <summary>Writes ZooKeeper's formats, for the cases that the fixtures do not have.</summary>
 internal static class SampleFiles

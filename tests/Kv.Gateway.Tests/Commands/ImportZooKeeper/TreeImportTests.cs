@@ -1,11 +1,11 @@
 using Kv.Actors.Adapters.ZooKeeper.Import;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
-using Kv.Gateway.ZooKeeper.Import;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Gateway.Commands.ImportZooKeeper;
 using Xunit;
 
-namespace Kv.Gateway.Tests.ZooKeeper.Import;
+namespace Kv.Gateway.Tests.Commands.ImportZooKeeper;
 
 /// <summary>Tests the replicated steps of an import, with the batches of the fixture.</summary>
 public sealed class TreeImportTests

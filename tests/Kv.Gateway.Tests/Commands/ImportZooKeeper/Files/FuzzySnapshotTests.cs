@@ -1,9 +1,9 @@
-using Kv.Gateway.ZooKeeper.Import.Files;
+using Kv.Gateway.Commands.ImportZooKeeper.Files;
 using Kv.Testing;
 using Xunit;
-using static Kv.Gateway.Tests.ZooKeeper.Import.SampleFiles;
+using static Kv.Gateway.Tests.Commands.ImportZooKeeper.SampleFiles;
 
-namespace Kv.Gateway.Tests.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Tests.Commands.ImportZooKeeper.Files;
 
 /// <summary>Writes snapshots as ZooKeeper does, node by node while the tree changes, and compares their replay with the final tree.</summary>
 public sealed class FuzzySnapshotTests

@@ -1,8 +1,8 @@
-using Kv.Gateway.ZooKeeper.Import.Files;
+using Kv.Gateway.Commands.ImportZooKeeper.Files;
 using Kv.Testing;
 using Xunit;
 
-namespace Kv.Gateway.Tests.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Tests.Commands.ImportZooKeeper.Files;
 
 /// <summary>Damages the fixtures at random. A reader must give the right result or an <see cref="InvalidDataException"/>, in little memory.</summary>
 public sealed class ReaderFuzzTests

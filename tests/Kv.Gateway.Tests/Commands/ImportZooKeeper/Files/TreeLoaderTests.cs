@@ -1,9 +1,9 @@
-using Kv.Gateway.ZooKeeper.Import;
-using Kv.Gateway.ZooKeeper.Import.Files;
+using Kv.Gateway.Commands.ImportZooKeeper;
+using Kv.Gateway.Commands.ImportZooKeeper.Files;
 using Xunit;
-using static Kv.Gateway.Tests.ZooKeeper.Import.SampleFiles;
+using static Kv.Gateway.Tests.Commands.ImportZooKeeper.SampleFiles;
 
-namespace Kv.Gateway.Tests.ZooKeeper.Import.Files;
+namespace Kv.Gateway.Tests.Commands.ImportZooKeeper.Files;
 
 /// <summary>Tests the choice of files and their replay, mostly with files of a real ZooKeeper.</summary>
 public sealed class TreeLoaderTests : IDisposable
