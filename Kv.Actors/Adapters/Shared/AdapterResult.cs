@@ -3,8 +3,8 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Adapters.Shared;
 
-/// <summary>A value or an error. An operation without a value returns <c>AdapterError?</c> instead, which is null on success.</summary>
-internal readonly record struct Result<T>(T? Value, AdapterError? Error)
+/// <summary>A value or a protocol's error. An operation without a value returns <c>AdapterError?</c> instead, which is null on success.</summary>
+internal readonly record struct AdapterResult<T>(T? Value, AdapterError? Error)
     where T : notnull
 {
     /// <summary>Whether the operation succeeded.</summary>
@@ -12,9 +12,9 @@ internal readonly record struct Result<T>(T? Value, AdapterError? Error)
     [MemberNotNullWhen(false, nameof(Error))]
     public bool Ok => Error is null;
 
-    public static implicit operator Result<T>(T value) => new(value, null);
+    public static implicit operator AdapterResult<T>(T value) => new(value, null);
 
-    public static implicit operator Result<T>(AdapterError error) => new(default, error);
+    public static implicit operator AdapterResult<T>(AdapterError error) => new(default, error);
 
-    public static implicit operator Result<T>(KvError code) => new(default, new StoreError(code));
+    public static implicit operator AdapterResult<T>(KvError code) => new(default, new StoreError(code));
 }

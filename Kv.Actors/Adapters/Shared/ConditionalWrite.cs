@@ -18,7 +18,6 @@ namespace Kv.Actors.Adapters.Shared;
 /// The first read uses the member's local state, so an uncontended write needs only one round of consensus. That state may be stale, which is safe for
 /// a transaction because of its conditions. A plan without a transaction has no conditions, so it is final only after a linearizable read.
 /// </remarks>
-/// <param name="store">The store client.</param>
 /// <param name="caller">Is authenticated again in each state.</param>
 /// <param name="readsLocalStateFirst">False makes the first read linearizable too.</param>
 internal sealed class ConditionalWrite(StoreClient store, IStoreCaller caller, bool readsLocalStateFirst = true)
@@ -32,7 +31,7 @@ internal sealed class ConditionalWrite(StoreClient store, IStoreCaller caller, b
 
     /// <summary>Returns the state for the next plan.</summary>
     /// <exception cref="OperationCanceledException">The caller has gone.</exception>
-    public async ValueTask<Result<StoreView>> ReadAsync()
+    public async ValueTask<AdapterResult<StoreView>> ReadAsync()
     {
         if (_root is null && readsLocalStateFirst)
         {

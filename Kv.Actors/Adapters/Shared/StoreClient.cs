@@ -3,8 +3,11 @@ using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Replication;
+using Kv.Actors.Requests;
 using Kv.Actors.State;
 using Kv.Actors.Watch;
+using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Adapters.Shared;
 
@@ -25,6 +28,9 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     /// <summary>The clock for all waits and timestamps.</summary>
     public TimeProvider Clock => clock;
 
+    /// <summary>Runs work outside actors, so that a simulation controls it.</summary>
+    public BackgroundExecutor Executor => Node.Executor;
+
     /// <summary>Cancelled when the protocol stops serving.</summary>
     public CancellationToken Stopping => stopping;
 
@@ -35,7 +41,7 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     public StoreRoot LocalState => Node.PublishedState.Current;
 
     /// <summary>Authenticates a caller in a state. A state that a takeover has only partly copied is refused.</summary>
-    public static async ValueTask<Result<StoreView>> AuthorizeAsync(IStoreCaller caller, StoreRoot root)
+    public static async ValueTask<AdapterResult<StoreView>> AuthorizeAsync(IStoreCaller caller, StoreRoot root)
     {
         if (root.Kv.IsPartial)
         {
@@ -53,7 +59,7 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     /// <param name="caller">The sender of the request.</param>
     /// <param name="allowsStale">Whether the local state is good enough. The read is linearizable anyway while the member lacks the cluster's data.</param>
     /// <exception cref="OperationCanceledException">The caller has gone.</exception>
-    public async ValueTask<Result<StoreView>> ReadAsync(IStoreCaller caller, bool allowsStale = false)
+    public async ValueTask<AdapterResult<StoreView>> ReadAsync(IStoreCaller caller, bool allowsStale = false)
     {
         var root = allowsStale && Node.HasCurrentData ? LocalState : await ReadLinearizableAsync(caller.Aborted).ConfigureAwait(false);
         return root.Ok ? await AuthorizeAsync(caller, root.Value).ConfigureAwait(false) : root.Error;
@@ -61,7 +67,7 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
 
     /// <summary>Returns a state that contains every write acknowledged before this call.</summary>
     /// <exception cref="OperationCanceledException"><paramref name="cancel"/> was cancelled.</exception>
-    public async ValueTask<Result<StoreRoot>> ReadLinearizableAsync(CancellationToken cancel)
+    public async ValueTask<AdapterResult<StoreRoot>> ReadLinearizableAsync(CancellationToken cancel)
     {
         var root = await Node.Reads.LinearizableAsync(cancel).ConfigureAwait(false);
         return root.Ok ? root.Value : root.Error;
@@ -114,11 +120,19 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     public Task<Outcome<T>> ProposeOnceAsync<T>(InternalRaftRequest request, AuthState auth)
         where T : class => Node.ProposeAsync<T>(request, auth.IsEnabled ? new AuthCaller(AuthState.Root, auth.Revision) : AuthCaller.Anonymous);
 
+    /// <summary>Replicates an entry for a module of the state machine, which checks the caller's permissions when it applies the entry.</summary>
+    public Task<Outcome<T>> ProposeToModuleAsync<T>(InternalRaftRequest entry)
+        where T : class => Node.ProposeToModuleAsync<T>(entry);
+
+    /// <summary>Compacts the store's history.</summary>
+    public Task<Outcome<CompactionResponse>> CompactAsync(long revision) =>
+        Node.ProposeOwnAsync<CompactionResponse>(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision } });
+
     /// <summary>Returns an unused lease id.</summary>
     public LeaseId NextLeaseId() => Node.Leases.NextId();
 
     /// <summary>Grants a lease. The TTL is rounded up to whole seconds.</summary>
-    public async Task<Result<LeaseId>> GrantLeaseAsync(TimeSpan ttl)
+    public async Task<AdapterResult<LeaseId>> GrantLeaseAsync(TimeSpan ttl)
     {
         var lease = NextLeaseId();
         return await GrantLeaseAsync(lease, (long)Math.Ceiling(ttl.TotalSeconds)).ConfigureAwait(false) is { } error ? error : lease;
@@ -133,11 +147,14 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
 
     /// <summary>Renews a lease without writing to the log.</summary>
     /// <returns>False if the lease has expired or does not exist.</returns>
-    public async Task<Result<bool>> RenewLeaseAsync(LeaseId lease)
+    public async Task<AdapterResult<bool>> RenewLeaseAsync(LeaseId lease)
     {
         var renewed = await Node.Leases.KeepAliveAsync(lease).ConfigureAwait(false);
         return renewed.Error is KvError.None or KvError.LeaseNotFound ? renewed.TtlSeconds > 0 : renewed.Error;
     }
+
+    /// <summary>Renews up to <see cref="LeaseBatches.MaxLeases"/> leases with one call to the leader, and returns those that have ended.</summary>
+    public Task<Outcome<List<LeaseId>>> RenewLeasesAsync(IReadOnlyList<LeaseId> leases) => Node.RenewLeasesAsync(leases);
 
     /// <summary>Revokes a lease, which deletes its keys. A lease that does not exist is not an error.</summary>
     public async Task<AdapterError?> RevokeLeaseAsync(LeaseId lease)
@@ -150,11 +167,17 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     /// <summary>Opens a watch stream for a client that needs every event. Listeners that only need a wake-up share a <see cref="ChangeFeed"/>.</summary>
     public Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write) => Node.OpenWatchAsync(write);
 
+    /// <summary>Reports the events of the state machine's modules to a listener, on the store's thread.</summary>
+    public void AddModuleListener(IModuleListener listener) => Node.AddModuleListener(listener);
+
+    /// <summary>Undoes <see cref="AddModuleListener"/>.</summary>
+    public void RemoveModuleListener(IModuleListener listener) => Node.RemoveModuleListener(listener);
+
     /// <summary>Creates a promise on the member's executor, so that a simulation controls where its continuations run.</summary>
-    public TaskCompletionSource<T> Promise<T>() => Node.Setup.Shared.Executor.Promise<T>();
+    public TaskCompletionSource<T> Promise<T>() => Executor.Promise<T>();
 
     /// <summary>Creates a promise without a value, as <see cref="Promise{T}"/> does.</summary>
-    public TaskCompletionSource Promise() => Node.Setup.Shared.Executor.Promise();
+    public TaskCompletionSource Promise() => Executor.Promise();
 
     /// <summary>Waits for a time, or until the protocol stops.</summary>
     public async Task PauseAsync(TimeSpan time) => await Task.Delay(time, clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

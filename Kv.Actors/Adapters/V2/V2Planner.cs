@@ -22,7 +22,7 @@ internal sealed class V2Planner(V2Tree tree, V2Request request)
     /// <summary>Plans the change. <see cref="PlanSweep"/> must have returned null.</summary>
     /// <param name="now">The start of the node's time to live.</param>
     /// <param name="lease">The lease for a node with a time to live.</param>
-    public Result<V2Plan> PlanChange(DateTimeOffset now, LeaseId lease)
+    public AdapterResult<V2Plan> PlanChange(DateTimeOffset now, LeaseId lease)
     {
         var path = request.Operation == V2Operation.CreateInOrder
             ? string.Create(CultureInfo.InvariantCulture, $"{request.Path.TrimEnd('/')}/{tree.Index + 1:d20}")
@@ -33,12 +33,15 @@ internal sealed class V2Planner(V2Tree tree, V2Request request)
         }
 
         var lookup = tree.Find(path);
-        return !lookup.Ok ? lookup.Error
-            : request.Operation == V2Operation.Delete ? PlanDelete(lookup.Value)
-            : PlanPut(path, lookup.Value, now, lease);
+        if (!lookup.Ok)
+        {
+            return lookup.Error;
+        }
+
+        return request.Operation == V2Operation.Delete ? PlanDelete(lookup.Value) : PlanPut(path, lookup.Value, now, lease);
     }
 
-    private Result<V2Plan> PlanDelete(V2Lookup lookup)
+    private AdapterResult<V2Plan> PlanDelete(V2Lookup lookup)
     {
         if (lookup.Found is not { } node)
         {
@@ -67,13 +70,16 @@ internal sealed class V2Planner(V2Tree tree, V2Request request)
         return Plan(deleted, [V2Keys.DeleteBelow(node.Path), V2Keys.Delete(node.Path)], mustStillExist: node.Path);
     }
 
-    private Result<V2Plan> PlanPut(string path, V2Lookup lookup, DateTimeOffset now, LeaseId lease)
+    private AdapterResult<V2Plan> PlanPut(string path, V2Lookup lookup, DateTimeOffset now, LeaseId lease)
     {
         var found = lookup.Found;
-        var action = request.Operation == V2Operation.CreateInOrder || request.MustExist == false ? "create"
-            : request.IsCompare ? "compareAndSwap"
-            : request.MustExist == true ? "update"
-            : "set";
+        var action = request switch
+        {
+            { Operation: V2Operation.CreateInOrder } or { MustExist: false } => "create",
+            { IsCompare: true } => "compareAndSwap",
+            { MustExist: true } => "update",
+            _ => "set",
+        };
         var error = (action, found) switch
         {
             ("create", not null) => tree.Error(V2ErrorCode.KeyExists, path),
@@ -89,7 +95,8 @@ internal sealed class V2Planner(V2Tree tree, V2Request request)
         }
 
         var isDirectory = action == "update" ? found!.IsDirectory : request.IsDirectory;
-        var value = isDirectory ? null : request.IsRefresh ? found?.Value ?? "" : request.Value;
+        var fileValue = request.IsRefresh ? found?.Value ?? "" : request.Value;
+        var value = isDirectory ? null : fileValue;
         var created = action is "compareAndSwap" or "update" ? found!.Created : 0;
         var node = new V2Node(path, value, created, Expires: request.TtlSeconds is { } seconds ? now.AddSeconds(seconds) : null) { IsDirectory = isDirectory };
         var parents = lookup.Missing.SkipLast(1).Select(static parent => V2Keys.Put(new V2Node(parent, null) { IsDirectory = true }, LeaseId.None));

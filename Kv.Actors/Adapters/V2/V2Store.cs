@@ -19,7 +19,7 @@ internal sealed class V2Store(StoreClient store)
 
     /// <summary>Reads a node, and returns it with the index of the state that was read.</summary>
     /// <exception cref="OperationCanceledException"><paramref name="cancel"/> was cancelled.</exception>
-    public async Task<Result<(V2Node Node, long Index)>> GetAsync(V2Request request, CancellationToken cancel)
+    public async Task<AdapterResult<(V2Node Node, long Index)>> GetAsync(V2Request request, CancellationToken cancel)
     {
         var tree = Open(await store.ReadAsync(new UnrestrictedCaller(cancel), allowsStale: !request.IsQuorum).ConfigureAwait(false));
         if (!tree.Ok)
@@ -33,7 +33,7 @@ internal sealed class V2Store(StoreClient store)
 
     /// <summary>Makes a change, and retries it after each conflict with another member's change or with an expiry.</summary>
     /// <exception cref="OperationCanceledException"><paramref name="cancel"/> was cancelled.</exception>
-    public async Task<Result<V2Event>> ChangeAsync(V2Request request, CancellationToken cancel)
+    public async Task<AdapterResult<V2Event>> ChangeAsync(V2Request request, CancellationToken cancel)
     {
         await _changing.WaitAsync(cancel).ConfigureAwait(false);
         try
@@ -54,15 +54,20 @@ internal sealed class V2Store(StoreClient store)
         }
     }
 
-    private static Result<V2Tree> Open(Result<StoreView> view) => view.Ok ? Open(view.Value.Root) : view.Error;
+    private static AdapterResult<V2Tree> Open(AdapterResult<StoreView> view) => view.Ok ? Open(view.Value.Root) : view.Error;
 
-    private static Result<V2Tree> Open(StoreRoot root) =>
-        root.Auth.IsEnabled ? new V2Error(V2ErrorCode.NoUser, "the v2 API knows no users")
-        : root.Kv.IsPartial ? KvError.TakeoverCopying
-        : new V2Tree(root.Kv);
+    private static AdapterResult<V2Tree> Open(StoreRoot root)
+    {
+        if (root.Auth.IsEnabled)
+        {
+            return new V2Error(V2ErrorCode.NoUser, "the v2 API knows no users");
+        }
+
+        return root.Kv.IsPartial ? KvError.TakeoverCopying : new V2Tree(root.Kv);
+    }
 
     /// <summary>Makes one attempt. Returns null if the change must be planned again.</summary>
-    private async Task<Result<V2Event>?> TryChangeAsync(ConditionalWrite write, V2Request request)
+    private async Task<AdapterResult<V2Event>?> TryChangeAsync(ConditionalWrite write, V2Request request)
     {
         var tree = Open(await write.ReadAsync().ConfigureAwait(false));
         if (!tree.Ok)
@@ -94,8 +99,8 @@ internal sealed class V2Store(StoreClient store)
             return RetryUnless(lease == LeaseId.None ? null : await store.RevokeLeaseAsync(lease).ConfigureAwait(false));
         }
 
-        return commit.Error is { } failed ? failed : (Result<V2Event>)plan.Value.Event.At(commit.Revision);
+        return commit.Error is { } failed ? failed : (AdapterResult<V2Event>)plan.Value.Event.At(commit.Revision);
 
-        static Result<V2Event>? RetryUnless(AdapterError? error) => error is null ? default(Result<V2Event>?) : (Result<V2Event>)error;
+        static AdapterResult<V2Event>? RetryUnless(AdapterError? error) => error is null ? default(AdapterResult<V2Event>?) : (AdapterResult<V2Event>)error;
     }
 }

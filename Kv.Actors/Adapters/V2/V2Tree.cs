@@ -20,7 +20,7 @@ internal sealed class V2Tree(MvccRoot kv)
     public long LastEventRevision => kv.Get(V2Keys.Event)?.ModRevision ?? 0;
 
     /// <summary>Reads a node. A directory comes with its children, or with all descendants if <paramref name="isRecursive"/> is set.</summary>
-    public Result<V2Node> Get(string path, bool isRecursive)
+    public AdapterResult<V2Node> Get(string path, bool isRecursive)
     {
         var lookup = Find(path);
         if (!lookup.Ok)
@@ -37,7 +37,7 @@ internal sealed class V2Tree(MvccRoot kv)
     }
 
     /// <summary>Looks up a path, starting at the root. It fails if an ancestor is a file.</summary>
-    public Result<V2Lookup> Find(string path)
+    public AdapterResult<V2Lookup> Find(string path)
     {
         var (node, missing) = (_root, new List<string>());
         foreach (var step in StepsTo(path))

@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Model;
 using Kv.Actors.Watch;
 
 namespace Kv.Actors.Adapters.V2;
@@ -17,18 +18,19 @@ internal sealed class V2Watches(StoreClient store)
     public long Expired => Volatile.Read(ref _expired);
 
     /// <summary>Waits for the first event that concerns the request's path, or for all of them if the request is a stream.</summary>
-    /// <remarks>The wait ends without an event when it is cancelled, the member stops, auth is enabled, or a compaction overtakes it.</remarks>
+    /// <remarks>The wait ends without an event when it is cancelled, the member stops, auth is enabled, or a compaction or a lost value overtakes it.</remarks>
     /// <param name="request">The path and the first index.</param>
     /// <param name="accepted">Called with the current index before the first event.</param>
     /// <param name="send">Sends an event to the client.</param>
     /// <param name="cancel">Cancelled when the client disconnects.</param>
-    /// <returns>Null, or an error if the first index has already been compacted. No callback is called in that case.</returns>
+    /// <returns>Null, or an error if the first index is compacted or precedes a lost value. No callback is called in that case.</returns>
     public async Task<AdapterError?> WaitAsync(V2Request request, Func<long, Task> accepted, Func<V2Event, Task> send, CancellationToken cancel)
     {
         var kv = store.LocalState.Kv;
-        if (request.WaitIndex > 0 && request.WaitIndex <= kv.CompactRevision)
+        var clearedTo = Math.Max(kv.CompactRevision, store.Node.LostValuesEnd);
+        if (request.WaitIndex > 0 && request.WaitIndex <= clearedTo)
         {
-            var cause = $"the requested history has been cleared [{kv.CompactRevision + 1}/{request.WaitIndex}]";
+            var cause = $"the requested history has been cleared [{clearedTo + 1}/{request.WaitIndex}]";
             return new V2Error(V2ErrorCode.IndexCleared, cause, kv.CurrentRevision);
         }
 
@@ -61,14 +63,13 @@ internal sealed class V2Watches(StoreClient store)
                     finished.TrySetResult();
                 }
 
-                var changes = V2Keys.ReadEvents(response).Where(change => !finished.Task.IsCompleted && change.Concerns(request.Path, request.IsRecursive));
-                foreach (var change in changes)
+                try
                 {
-                    await send(change).ConfigureAwait(false);
-                    if (!request.IsStream)
-                    {
-                        finished.TrySetResult();
-                    }
+                    await SendEventsAsync(response).ConfigureAwait(false);
+                }
+                catch (LostValueException)
+                {
+                    finished.TrySetResult();                   // the client waits again, and the loss is known by then
                 }
             }
         }).ConfigureAwait(false);
@@ -86,6 +87,19 @@ internal sealed class V2Watches(StoreClient store)
         {
             Interlocked.Decrement(ref _waiting);
             await watch.CloseAsync().ConfigureAwait(false);
+        }
+
+        async Task SendEventsAsync(WatchResponse response)
+        {
+            var changes = V2Keys.ReadEvents(response).Where(change => !finished.Task.IsCompleted && change.Concerns(request.Path, request.IsRecursive));
+            foreach (var change in changes)
+            {
+                await send(change).ConfigureAwait(false);
+                if (!request.IsStream)
+                {
+                    finished.TrySetResult();
+                }
+            }
         }
     }
 

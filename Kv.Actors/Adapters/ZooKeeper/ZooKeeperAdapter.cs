@@ -1,8 +1,8 @@
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Actors.Adapters.ZooKeeper.Maintenance;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Settings;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper;
 

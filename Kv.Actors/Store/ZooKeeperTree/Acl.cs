@@ -1,6 +1,6 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>The permissions of an ACL entry, as on the wire.</summary>
 [Flags]
@@ -107,9 +107,15 @@ internal readonly record struct Acl(ReadOnlyMemory<byte> Encoded)
         foreach (var entry in requested.Where(seen.Add))
         {
             var before = resolved.Count;
-            resolved.AddRange(entry.Scheme == Schemes.Auth
-                ? caller.All.Where(static id => id.IsAuthenticated).Select(id => new AclEntry(entry.Permissions, id.Scheme, id.Id))
-                : entry.IsValid ? [entry] : []);
+            if (entry.Scheme == Schemes.Auth)
+            {
+                resolved.AddRange(caller.All.Where(static id => id.IsAuthenticated).Select(id => new AclEntry(entry.Permissions, id.Scheme, id.Id)));
+            }
+            else if (entry.IsValid)
+            {
+                resolved.Add(entry);
+            }
+
             if (resolved.Count == before || resolved.Count > MaxBytes / 12)            // an entry takes at least 12 bytes
             {
                 return null;

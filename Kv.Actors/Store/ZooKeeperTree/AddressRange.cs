@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>An id of the <c>ip</c> scheme: an IPv4 or IPv6 address, optionally with the number of bits that must match.</summary>
 internal readonly record struct AddressRange(byte[] Address, int Bits)
@@ -16,7 +16,8 @@ internal readonly record struct AddressRange(byte[] Address, int Bits)
         }
 
         var bits = address.Length * 8;
-        return (parts.Length == 1 ? bits : ParseNumber(parts[1], bits)) is { } prefix ? new AddressRange(address, prefix) : null;
+        var prefixBits = parts.Length == 1 ? bits : ParseNumber(parts[1], bits);
+        return prefixBits is { } prefix ? new AddressRange(address, prefix) : null;
     }
 
     public bool Contains(byte[] other)

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>The names of the ACL schemes.</summary>
 internal static class Schemes

@@ -1,4 +1,4 @@
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>The state of an import after a step.</summary>
 internal enum ImportStage

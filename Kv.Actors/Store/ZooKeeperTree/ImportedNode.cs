@@ -1,6 +1,6 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>A node in a batch of an import, with all its data. Its children are counted as they arrive.</summary>
 /// <remarks>In Jute:<code>
@@ -12,12 +12,29 @@ internal sealed record ImportedNode(string Path, TreeNode Node)
     public string ShortPath => Path[..Math.Min(Path.Length, 200)];
 
     /// <summary>Says why no tree can have this node; null if one can.</summary>
-    public string? Problem =>
-        !NodePath.IsValid(Path) ? $"the node {ShortPath} has an invalid path"
-        : Node.Acl.Encoded.Length > Acl.MaxBytes ? $"the ACL of {ShortPath} has {Node.Acl.Encoded.Length} bytes, but at most {Acl.MaxBytes} are supported"
-        : Node is { Kind: NodeKind.Persistent, OwnerOrTtl: 0 } ? null
-        : !NodePath.IsBuiltIn(Path) && Node is { Kind: NodeKind.Container, OwnerOrTtl: 0 } or { Kind: NodeKind.Ttl, OwnerOrTtl: > 0 } ? null
-        : $"the node {ShortPath} has an invalid kind or TTL";
+    public string? Problem
+    {
+        get
+        {
+            if (!NodePath.IsValid(Path))
+            {
+                return $"the node {ShortPath} has an invalid path";
+            }
+
+            if (Node.Acl.Encoded.Length > Acl.MaxBytes)
+            {
+                return $"the ACL of {ShortPath} has {Node.Acl.Encoded.Length} bytes, but at most {Acl.MaxBytes} are supported";
+            }
+
+            var isValid = Node switch
+            {
+                { Kind: NodeKind.Persistent, OwnerOrTtl: 0 } => true,
+                { Kind: NodeKind.Container, OwnerOrTtl: 0 } or { Kind: NodeKind.Ttl, OwnerOrTtl: > 0 } => !NodePath.IsBuiltIn(Path),
+                _ => false,
+            };
+            return isValid ? null : $"the node {ShortPath} has an invalid kind or TTL";
+        }
+    }
 
     /// <exception cref="InvalidDataException">The bytes are malformed.</exception>
     public static ImportedNode Read(ref JuteReader reader)

@@ -1,4 +1,4 @@
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>ZooKeeper's rules for paths.</summary>
 internal static class NodePath

@@ -2,7 +2,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.State;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>Ends the session of a revoked lease: updates the parents of its ephemeral nodes and emits the events. The caller deletes the nodes.</summary>
 /// <remarks>

@@ -1,15 +1,14 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.State;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>A session, as its record stores it. Its id is that of its lease.</summary>
 /// <remarks><code>
 ///  int timeout; long connection; long lineage; buffer password hash
 /// </code></remarks>
-/// <param name="Id">The session's id.</param>
 /// <param name="TimeoutMilliseconds">The negotiated timeout.</param>
 /// <param name="Connection">Counts the session's connections. Only the newest may write.</param>
 /// <param name="Lineage">The lineage in which it was opened. After a restore its ephemeral nodes may be missing, so it cannot be resumed.</param>

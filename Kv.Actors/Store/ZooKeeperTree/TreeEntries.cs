@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>The first byte of a log entry of <see cref="TreeModule"/>. The numbers are stored.</summary>
 internal enum TreeStep : byte

@@ -1,4 +1,4 @@
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>The type of a notification, as on the wire.</summary>
 internal enum EventType

@@ -1,9 +1,9 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>Encodes and applies the log entries of an import. Each may be applied twice, or late.</summary>
 /// <remarks>
@@ -33,29 +33,29 @@ internal static class TreeImport
 
     public static object Begin(IModuleHost host, JuteReader entry)
     {
-        var (id, lastZxid, nodes, neededQuota) = (entry.ReadLong(), entry.ReadLong(), entry.ReadLong(), entry.ReadLong());
-        var early = TreeModule.InTxn<object?>(host, txn =>
-            Find(txn, id) is var (state, count) ? count.ToProgress(state)
-            : (id == 0 || lastZxid is < 0 or > MaxZxid ? "the import's id or last zxid is out of range" : ProblemOf(host, txn, neededQuota)) is { } problem
-                ? new ImportRefusal(problem)
-            : TreeState.ReadOrCreate(host, txn) is null ? new ImportRefusal($"other keys are under {TreeKeys.Prefix}: move or delete them")
-            : null);
-        return early ?? TreeModule.InTxn(host, txn =>
-        {
-            var state = new TreeState(Math.Max(TreeState.Read(txn).GetValueOrDefault().ZxidOffset, lastZxid - txn.CurrentRevision), id);
-            state.Write(host, txn);
-            return new NodeCount(id, nodes, Loaded: 0).Write(host, txn).ToProgress(state);
-        });
+        var id = entry.ReadLong();
+        var lastZxid = entry.ReadLong();
+        var nodes = entry.ReadLong();
+        var neededQuota = entry.ReadLong();
+        var early = TreeModule.InTxn(host, txn => Prepare(host, txn, id, lastZxid, neededQuota));
+        return early ?? TreeModule.InTxn(host, txn => Start(host, txn, id, lastZxid, nodes));
     }
 
     public static object Add(IModuleHost host, MvccStore.WriteTxn txn, JuteReader entry)
     {
-        if (Find(txn, entry.ReadLong()) is not var (state, count))
+        var id = entry.ReadLong();
+        if (Find(txn, id) is not var (state, count))
         {
             return _abandoned;
         }
 
-        if (state.Import == 0 || entry.ReadLong() != count.Loaded)
+        if (state.Import == 0)
+        {
+            return count.ToProgress(state);
+        }
+
+        var nodesBefore = entry.ReadLong();
+        if (nodesBefore != count.Loaded)
         {
             return count.ToProgress(state);
         }
@@ -66,21 +66,32 @@ internal static class TreeImport
         }
 
         var tree = new TreeTxn(host, txn, state);
-        for (; !entry.IsAtEnd; count = count with { Loaded = count.Loaded + 1 })
+        while (!entry.IsAtEnd)
         {
-            if ((count.Loaded < count.Expected ? Add(tree, ImportedNode.Read(ref entry)) : "there are more nodes than announced") is { } problem)
+            if (count.Loaded >= count.Expected)
+            {
+                return new ImportRefusal("there are more nodes than announced");
+            }
+
+            var node = ImportedNode.Read(ref entry);
+            var problem = Add(tree, node);
+            if (problem is not null)
             {
                 return new ImportRefusal(problem);
             }
+
+            count = count with { Loaded = count.Loaded + 1 };
         }
 
         tree.Commit();
-        return count.Write(host, txn).ToProgress(state);
+        count.Write(host, txn);
+        return count.ToProgress(state);
     }
 
     public static object Finish(IModuleHost host, MvccStore.WriteTxn txn, JuteReader entry)
     {
-        if (Find(txn, entry.ReadLong()) is not var (state, count))
+        var id = entry.ReadLong();
+        if (Find(txn, id) is not var (state, count))
         {
             return _abandoned;
         }
@@ -122,6 +133,40 @@ internal static class TreeImport
         return TreeEntries.ToRequest(writer);
     }
 
+    /// <summary>Checks that a new import may begin, and creates the tree's state if it is missing.</summary>
+    /// <returns>Null if it may begin. Otherwise the response: a refusal, or the progress of the import with the same id.</returns>
+    private static object? Prepare(IModuleHost host, MvccStore.WriteTxn txn, long id, long lastZxid, long neededQuota)
+    {
+        if (Find(txn, id) is var (existing, count))
+        {
+            return count.ToProgress(existing);
+        }
+
+        if (id == 0 || lastZxid is < 0 or > MaxZxid)
+        {
+            return new ImportRefusal("the import's id or last zxid is out of range");
+        }
+
+        if (ProblemOf(host, txn, neededQuota) is { } problem)
+        {
+            return new ImportRefusal(problem);
+        }
+
+        var state = TreeState.ReadOrCreate(host, txn);
+        return state is null ? new ImportRefusal($"other keys are under {TreeKeys.Prefix}: move or delete them") : null;
+    }
+
+    private static ImportProgress Start(IModuleHost host, MvccStore.WriteTxn txn, long id, long lastZxid, long nodes)
+    {
+        var currentOffset = TreeState.Read(txn).GetValueOrDefault().ZxidOffset;
+        var neededOffset = lastZxid - txn.CurrentRevision;
+        var state = new TreeState(Math.Max(currentOffset, neededOffset), id);
+        state.Write(host, txn);
+        var count = new NodeCount(id, nodes, Loaded: 0);
+        count.Write(host, txn);
+        return count.ToProgress(state);
+    }
+
     /// <summary>Returns null unless the newest import, finished or not, has this id.</summary>
     private static (TreeState State, NodeCount Count)? Find(MvccStore.WriteTxn txn, long id)
     {
@@ -131,18 +176,43 @@ internal static class TreeImport
         }
 
         var reader = new JuteReader(record.ReadValue());
-        return reader.ReadLong() == id ? (state, new NodeCount(id, reader.ReadLong(), reader.ReadLong())) : null;
+        var storedId = reader.ReadLong();
+        if (storedId != id)
+        {
+            return null;
+        }
+
+        var expected = reader.ReadLong();
+        var loaded = reader.ReadLong();
+        return (state, new NodeCount(id, expected, loaded));
     }
 
-    private static string? ProblemOf(IModuleHost host, MvccStore.WriteTxn txn, long neededQuota) =>
-        TreeState.Read(txn) is { Import: not 0 } ? "an import of other files is unfinished: complete it, or use --abandon"
-        : txn.Find(TreeKeys.Nodes, static node => !NodePath.IsBuiltIn(TreeKeys.PathOfNode(node.Key))) is not null
-            ? $"the cluster's ZooKeeper tree is not empty. To delete it, run: etcdctl del --prefix {TreeKeys.Prefix}"
-        : txn.Find(TreeKeys.Sessions, static _ => true) is not null
-            ? "the cluster has ZooKeeper sessions: stop their clients, and wait until the sessions have expired"
-        : neededQuota > 0 ? $"the nodes do not fit into the quota: raise --quota-backend-bytes well above {neededQuota}"
-        : host.HasNoSpace ? "the NOSPACE alarm is raised: free space and disarm it"
-        : null;
+    private static string? ProblemOf(IModuleHost host, MvccStore.WriteTxn txn, long neededQuota)
+    {
+        if (TreeState.Read(txn) is { Import: not 0 })
+        {
+            return "an import of other files is unfinished: complete it, or use --abandon";
+        }
+
+        var userNode = txn.Find(TreeKeys.Nodes, static node => !NodePath.IsBuiltIn(TreeKeys.PathOfNode(node.Key)));
+        if (userNode is not null)
+        {
+            return $"the cluster's ZooKeeper tree is not empty. To delete it, run: etcdctl del --prefix {TreeKeys.Prefix}";
+        }
+
+        var session = txn.Find(TreeKeys.Sessions, static _ => true);
+        if (session is not null)
+        {
+            return "the cluster has ZooKeeper sessions: stop their clients, and wait until the sessions have expired";
+        }
+
+        if (neededQuota > 0)
+        {
+            return $"the nodes do not fit into the quota: raise --quota-backend-bytes well above {neededQuota}";
+        }
+
+        return host.HasNoSpace ? "the NOSPACE alarm is raised: free space and disarm it" : null;
+    }
 
     /// <returns>Null, or why the node is refused.</returns>
     private static string? Add(TreeTxn tree, ImportedNode imported)
@@ -152,7 +222,8 @@ internal static class TreeImport
             return problem;
         }
 
-        var (path, existing) = (imported.Path, tree.Find(imported.Path));
+        var path = imported.Path;
+        var existing = tree.Find(path);
         if (existing is not null)
         {
             tree.Put(path, imported.Node with { Children = existing.Children });
@@ -174,14 +245,13 @@ internal static class TreeImport
     {
         public ImportProgress ToProgress(TreeState state) => new(state.Import == 0 ? ImportStage.Complete : ImportStage.Loading, Loaded);
 
-        public NodeCount Write(IModuleHost host, MvccStore.WriteTxn txn)
+        public void Write(IModuleHost host, MvccStore.WriteTxn txn)
         {
             var writer = new JuteWriter(3 * sizeof(long));
             writer.WriteLong(Id);
             writer.WriteLong(Expected);
             writer.WriteLong(Loaded);
             host.Put(txn, TreeKeys.Import, writer.Written);
-            return this;
         }
     }
 }

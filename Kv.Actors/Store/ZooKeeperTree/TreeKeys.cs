@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Kv.Actors.Model;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>The keys in which the tree is stored.</summary>
 /// <remarks><code>

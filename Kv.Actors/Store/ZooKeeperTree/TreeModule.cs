@@ -1,9 +1,9 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.State;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>Applies the log entries of ZooKeeper's API: see <see cref="TreeEntries"/> and <see cref="TreeImport"/>.</summary>
 /// <remarks>
@@ -78,12 +78,21 @@ internal sealed class TreeModule : IStateModule
     {
         var (id, lastZxid, hash, timeout, ttlSeconds) = (entry.ReadLong(), entry.ReadLong(), entry.Take(entry.ReadInt()), entry.ReadInt(), entry.ReadLong());
         var refusal = CheckConnect(txn, lastZxid);
-        refusal = refusal != TreeRefusal.None ? refusal
-            : TreeState.ReadOrCreate(host, txn) is null ? TreeRefusal.PrefixInUse
-            : host.Grant(new LeaseId(id), ttlSeconds) ? TreeRefusal.None : TreeRefusal.IdInUse;
         if (refusal != TreeRefusal.None)
         {
             return new TreeResponse(refusal);
+        }
+
+        var treeState = TreeState.ReadOrCreate(host, txn);
+        if (treeState is null)
+        {
+            return new TreeResponse(TreeRefusal.PrefixInUse);
+        }
+
+        var isGranted = host.Grant(new LeaseId(id), ttlSeconds);
+        if (!isGranted)
+        {
+            return new TreeResponse(TreeRefusal.IdInUse);
         }
 
         var session = new SessionRecord(id, timeout, Connection: 1, host.LineageId, hash);
@@ -119,10 +128,15 @@ internal sealed class TreeModule : IStateModule
 
     /// <summary>Checks that an entry comes from its session's newest connection. An entry that a client has given up on may be committed late.</summary>
     private static (TreeRefusal Refusal, TreeState State) CheckConnection(IModuleHost host, long session, long connection) => InTxn(host, txn =>
-    (
-        SessionRecord.Read(txn, session) is not { } record ? TreeRefusal.SessionExpired
-            : record.Connection == connection ? TreeRefusal.None : TreeRefusal.SessionMoved,
-        TreeState.Read(txn).GetValueOrDefault()));
+    {
+        var refusal = SessionRecord.Read(txn, session) switch
+        {
+            null => TreeRefusal.SessionExpired,
+            { } record when record.Connection == connection => TreeRefusal.None,
+            _ => TreeRefusal.SessionMoved,
+        };
+        return (refusal, TreeState.Read(txn).GetValueOrDefault());
+    });
 
     private static TreeResponse Write(IModuleHost host, JuteReader entry)
     {

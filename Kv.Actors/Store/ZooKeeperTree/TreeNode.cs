@@ -1,7 +1,7 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>The kind of a node. The numbers are stored.</summary>
 internal enum NodeKind : byte
@@ -95,7 +95,8 @@ internal sealed record TreeNode
             Acl = new Acl(reader.Take(reader.ReadInt())),
             Data = reader.Rest,
         };
-        return node.EphemeralOwner == record.Lease.Value && node.Data.Length == (node.HasDataKey ? 0 : Math.Max(0, node.DataLength))
+        var inlineBytes = node.HasDataKey ? 0 : Math.Max(0, node.DataLength);
+        return node.EphemeralOwner == record.Lease.Value && node.Data.Length == inlineBytes
             ? node
             : throw new InvalidDataException($"the record of the node {TreeKeys.PathOfNode(record.Key)} does not match its lease or its data");
     }

@@ -1,4 +1,4 @@
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>Why an entry changed nothing.</summary>
 internal enum TreeRefusal

@@ -1,9 +1,9 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.State;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>The record that exists once the tree does.</summary>
 /// <remarks><code>

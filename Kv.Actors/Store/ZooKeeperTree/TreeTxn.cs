@@ -2,7 +2,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.State;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>Collects the changes of one zxid. Reads see them, but the store does not before <see cref="Commit"/>, so a failed multi changes nothing.</summary>
 /// <remarks>Each touched key is written once, in the order in which the nodes were first used.</remarks>

@@ -1,8 +1,8 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
 using Kv.Actors.State;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>Reads the tree in one published state. Immutable. The methods throw <see cref="InvalidDataException"/> for a damaged record.</summary>
 internal sealed class TreeView(StoreRoot root)

@@ -1,6 +1,6 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>A write request, or an operation of a multi, and its result once it was executed.</summary>
 internal sealed class WriteOperation
@@ -22,7 +22,6 @@ internal sealed class WriteOperation
     /// <summary>The expected version, or -1 for any.</summary>
     public int Version { get; private set; }
 
-    /// <summary>The create mode.</summary>
     public int Mode { get; private set; }
 
     /// <summary>The TTL in milliseconds; -1 for none.</summary>

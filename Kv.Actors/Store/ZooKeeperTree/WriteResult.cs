@@ -1,6 +1,6 @@
-using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>The result of one write request.</summary>
 /// <param name="Xid">The client's number of the request.</param>
@@ -53,7 +53,13 @@ internal sealed record WriteResult(int Xid, OpCode Type, IReadOnlyList<WriteOper
         {
             if (Error != ZooError.None)
             {
-                writer.WriteMultiError(i < Failed ? ZooError.None : i == Failed ? Error : ZooError.Skipped);
+                var error = i switch
+                {
+                    _ when i < Failed => ZooError.None,
+                    _ when i == Failed => Error,
+                    _ => ZooError.Skipped,
+                };
+                writer.WriteMultiError(error);
                 continue;
             }
 

@@ -1,7 +1,7 @@
 using System.Globalization;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.ZooKeeperTree.Wire;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>Executes the write operations of one connection. The checks are in ZooKeeper's order, which decides the error when several fail.</summary>
 /// <param name="Session">The owner of new ephemeral nodes.</param>
@@ -28,9 +28,17 @@ internal readonly record struct WriteRules(long Session, Identities Caller, long
             _ => Create(tree, operation),
         };
         tree.AclBytes += operation.Result?.Acl.Encoded.Length ?? 0;
-        return error != ZooError.None ? error
-            : HasNoSpace && operation.Type is not (OpCode.Delete or OpCode.Check) ? ZooError.QuotaExceeded
-            : tree.AclBytes > MaxAclBytes ? ZooError.BadArguments : ZooError.None;
+        if (error != ZooError.None)
+        {
+            return error;
+        }
+
+        if (HasNoSpace && operation.Type is not (OpCode.Delete or OpCode.Check))
+        {
+            return ZooError.QuotaExceeded;
+        }
+
+        return tree.AclBytes > MaxAclBytes ? ZooError.BadArguments : ZooError.None;
     }
 
     private static bool Matches(int expected, int version) => expected == -1 || expected == version;
@@ -64,13 +72,21 @@ internal readonly record struct WriteRules(long Session, Identities Caller, long
         }
 
         var isSequential = create.Mode is 2 or 3 or WriteOperation.SequentialTtlMode;
-        var path = isSequential ? create.Path + parent.Creations.ToString(parent.Creations < 0 ? "D9" : "D10", CultureInfo.InvariantCulture) : create.Path;
-        error = !NodePath.IsValid(path) ? ZooError.BadArguments
-            : tree.Find(path) is not null ? ZooError.NodeExists
-            : parent.Kind == NodeKind.Ephemeral ? ZooError.NoChildrenForEphemerals : ZooError.None;
-        if (error != ZooError.None)
+        var sequenceFormat = parent.Creations < 0 ? "D9" : "D10";
+        var path = isSequential ? create.Path + parent.Creations.ToString(sequenceFormat, CultureInfo.InvariantCulture) : create.Path;
+        if (!NodePath.IsValid(path))
         {
-            return error;
+            return ZooError.BadArguments;
+        }
+
+        if (tree.Find(path) is not null)
+        {
+            return ZooError.NodeExists;
+        }
+
+        if (parent.Kind == NodeKind.Ephemeral)
+        {
+            return ZooError.NoChildrenForEphemerals;
         }
 
         create.Path = path;
@@ -182,7 +198,12 @@ internal readonly record struct WriteRules(long Session, Identities Caller, long
     {
         var node = tree.Find(path);
         tree.AclBytes += node?.Acl.Encoded.Length ?? 0;
-        error = node is null ? ZooError.NoNode : node.Acl.Allows(Caller, needed) ? ZooError.None : ZooError.NoAuth;
+        error = node switch
+        {
+            null => ZooError.NoNode,
+            _ when node.Acl.Allows(Caller, needed) => ZooError.None,
+            _ => ZooError.NoAuth,
+        };
         return error == ZooError.None ? node : null;
     }
 }

@@ -51,7 +51,6 @@ internal sealed class ConsulApi : IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    /// <summary>Answers a request.</summary>
     public async Task ServeAsync(HttpContext http)
     {
         try

@@ -57,7 +57,7 @@ internal sealed class ConsulInventory : IInventory
     /// <inheritdoc/>
     public SessionLock? FindLock(StoreView view, byte[] name) =>
         view.Access.CanRead(ConsulKeys.In(ConsulKeys.Kv, name))
-            && KvEntry.Find(view.Kv, name) is { Session.Length: > 0, Stored: { } value } entry
+            && ConsulEntry.Find(view.Kv, name) is { Session.Length: > 0, Stored: { } value } entry
             && view.Kv.Get(ConsulKeys.In(ConsulKeys.Lock, name)) is { } holder
             ? new SessionLock(value, entry.Session, holder.CreateRevision)
             : null;

@@ -17,7 +17,12 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
         var name = request.RestBytes.ToArray();
         if (request.Method == HttpMethods.Get)
         {
-            return request.Has("keys") ? ListNamesAsync(request, name) : request.Has("recurse") ? ListAsync(request, name) : GetAsync(request, NotEmpty(name));
+            if (request.Has("keys"))
+            {
+                return ListNamesAsync(request, name);
+            }
+
+            return request.Has("recurse") ? ListAsync(request, name) : GetAsync(request, NotEmpty(name));
         }
 
         return request.Method == HttpMethods.Put ? PutAsync(request, NotEmpty(name)) : DeleteAsync(request, name);
@@ -27,7 +32,8 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
 
     private Task<ConsulAnswer> GetAsync(ConsulRequest request, byte[] name)
     {
-        var (key, isRaw) = (ConsulKeys.In(ConsulKeys.Kv, name), request.Has("raw"));
+        var key = ConsulKeys.In(ConsulKeys.Kv, name);
+        var isRaw = request.Has("raw");
         return store.ReadAsync(request, state => state.Access.CanRead(key) ? [KeyRange.One(key)] : throw ConsulRefusal.PermissionDenied(), state =>
         {
             if (!state.Access.CanRead(key))
@@ -35,20 +41,28 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
                 throw ConsulRefusal.PermissionDenied();        // the permission was revoked during the wait
             }
 
-            return KvEntry.Find(state.Kv, name) is not { } entry ? ConsulAnswer.NotFound
-                : isRaw ? ConsulAnswer.Raw(entry.Value)
-                : ConsulAnswer.Json(json =>
-                {
-                    json.WriteStartArray();
-                    entry.WriteTo(json);
-                    json.WriteEndArray();
-                });
+            if (ConsulEntry.Find(state.Kv, name) is not { } entry)
+            {
+                return ConsulAnswer.NotFound;
+            }
+
+            if (isRaw)
+            {
+                return ConsulAnswer.Raw(entry.Value);
+            }
+
+            return ConsulAnswer.Json(json =>
+            {
+                json.WriteStartArray();
+                entry.WriteTo(json);
+                json.WriteEndArray();
+            });
         });
     }
 
     private Task<ConsulAnswer> ListAsync(ConsulRequest request, byte[] prefix) =>
         store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state =>
-            KvEntry.ListReadable(state, prefix) is not { Count: > 0 } entries
+            ConsulEntry.ListReadable(state, prefix) is not { Count: > 0 } entries
                 ? ConsulAnswer.NotFound
                 : ConsulAnswer.Json(json =>
             {
@@ -96,25 +110,40 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
     private async Task<ConsulAnswer> PutAsync(ConsulRequest request, byte[] name)
     {
         request.CheckConflicts("cas", "acquire", "release");
-        var (flags, index, acquire, release) = (request.Number("flags") ?? 0, request.Number("cas"), request["acquire"], request["release"]);
+        var flags = request.Number("flags") ?? 0;
+        var index = request.Number("cas");
+        var acquire = request["acquire"];
+        var release = request["release"];
         var maxBytes = store.Settings.MaxValueBytes;
         var value = await request.ReadBodyAsync(maxBytes, bytes =>
             $"Request body({(bytes is null ? "of unknown length" : $"{bytes} bytes")}) too large, max size: {maxBytes} bytes. See kv.consul.max-value-bytes.")
             .ConfigureAwait(false);
-        var verb = index is not null ? KvOperation.Cas : acquire is not null ? KvOperation.Lock : release is not null ? KvOperation.Unlock : KvOperation.Set;
-        return await WriteAsync(request, new KvOperation(verb, name, value, flags, index ?? 0, acquire ?? release ?? "")).ConfigureAwait(false);
+        var verb = (index, acquire, release) switch
+        {
+            (not null, _, _) => ConsulOperation.Cas,
+            (_, not null, _) => ConsulOperation.Lock,
+            (_, _, not null) => ConsulOperation.Unlock,
+            _ => ConsulOperation.Set,
+        };
+        return await WriteAsync(request, new ConsulOperation(verb, name, value, flags, index ?? 0, acquire ?? release ?? "")).ConfigureAwait(false);
     }
 
     private Task<ConsulAnswer> DeleteAsync(ConsulRequest request, byte[] name)
     {
         request.CheckConflicts("recurse", "cas");
-        var (isTree, index) = (request.Has("recurse"), request.Number("cas"));
-        var verb = index is not null ? KvOperation.DeleteCas : isTree ? KvOperation.DeleteTree : KvOperation.Delete;
-        return WriteAsync(request, new KvOperation(verb, isTree ? name : NotEmpty(name), Index: index ?? 0));
+        var isTree = request.Has("recurse");
+        var index = request.Number("cas");
+        var verb = index switch
+        {
+            not null => ConsulOperation.DeleteCas,
+            null when isTree => ConsulOperation.DeleteTree,
+            null => ConsulOperation.Delete,
+        };
+        return WriteAsync(request, new ConsulOperation(verb, isTree ? name : NotEmpty(name), Index: index ?? 0));
     }
 
     /// <summary>Executes an operation. A stale index or a held lock is not an error here: the response is <c>false</c>.</summary>
-    private async Task<ConsulAnswer> WriteAsync(ConsulRequest request, KvOperation operation)
+    private async Task<ConsulAnswer> WriteAsync(ConsulRequest request, ConsulOperation operation)
     {
         var response = await store.Adapter.Keys.WriteAsync(store.CallerOf(request), KvRequest.Of(operation)).ConfigureAwait(false);
         return response.OrRefuse().Failures switch

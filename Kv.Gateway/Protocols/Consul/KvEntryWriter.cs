@@ -8,7 +8,7 @@ namespace Kv.Gateway.Consul;
 internal static class KvEntryWriter
 {
     /// <summary>Writes an entry. The revision stands in for the indexes of an entry that the request has just written.</summary>
-    public static void WriteTo(this KvEntry entry, Utf8JsonWriter json, long revision = 0, bool hasValue = true)
+    public static void WriteTo(this ConsulEntry entry, Utf8JsonWriter json, long revision = 0, bool hasValue = true)
     {
         json.WriteStartObject();
         json.WriteNumber("LockIndex"u8, entry.Meta.LockIndex);

@@ -35,7 +35,7 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         var txn = new KvRequest(operations, IsTransaction: true) { AdmitsResults = budget.TryGrowTo };
         var response = txn.HasWrites
             ? (await store.Adapter.Keys.WriteAsync(store.CallerOf(request), txn).ConfigureAwait(false)).OrRefuse()
-            : txn.ApplyTo(new KvTxn(await store.FindStateAsync(request).ConfigureAwait(false)));
+            : txn.ApplyTo(new ConsulTxn(await store.FindStateAsync(request).ConfigureAwait(false)));
         if (response.Failures is [{ Error: var error }] && error == KvRequest.ResultsTooLarge)
         {
             throw budget.Refusal!;
@@ -89,21 +89,21 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         json.WriteEndArray();
     }
 
-    private static List<KvOperation?> ReadOperations(JsonElement json) => json.ValueKind switch
+    private static List<ConsulOperation?> ReadOperations(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Array => [.. json.EnumerateArray().Select(ReadOperation)],
         JsonValueKind.Null => [],
         _ => throw new FormatException($"json: cannot unmarshal {json.ValueKind.ToString().ToLowerInvariant()} into Go value of type api.TxnOps"),
     };
 
-    private static KvOperation? ReadOperation(JsonElement json)
+    private static ConsulOperation? ReadOperation(JsonElement json)
     {
         if ((json.Find("Node") ?? json.Find("Service") ?? json.Find("Check")) is not null)
         {
             throw new FormatException("operations on nodes, services and checks are not supported");
         }
 
-        return json.Find("KV") is not { } kv ? null : new KvOperation(
+        return json.Find("KV") is not { } kv ? null : new ConsulOperation(
             kv.Text("Verb"), Encoding.UTF8.GetBytes(kv.Text("Key")), ReadValue(kv.Text("Value")),
             kv.Unsigned("Flags"), kv.Unsigned("Index"), kv.Text("Session"));
     }

@@ -23,7 +23,6 @@ internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, Requ
         return new PeerPages(() => node.Current, new HealthEndpoints(probe, metrics, log).Health, HttpEndpoints.Version(probe)).Answer;
     }
 
-    /// <summary>Handles a request.</summary>
     public Task Answer(HttpContext context)
     {
         var path = context.Request.Path.Value ?? "";

@@ -3,10 +3,10 @@ using System.Text;
 using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Adapters.Undo;
 using Kv.Actors.Model;
+using Kv.Actors.Undo;
 using Kv.Gateway.Audit;
-using Kv.Gateway.Commands;
+using Kv.Gateway.CommandEndpoints;
 using Kv.Gateway.Grpc;
 
 namespace Kv.Gateway.Undo;
@@ -19,7 +19,7 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
     /// <summary>Interval of progress lines. They let a client tell a long undo from a dead member, and keep proxies from closing the connection.</summary>
     private static readonly TimeSpan _progressInterval = TimeSpan.FromSeconds(1);
 
-    private delegate Task<Result<UndoReport>> Call(IStoreCaller caller, UndoRequest request, UndoScope scope, UndoTally tally);
+    private delegate Task<AdapterResult<UndoReport>> Call(IStoreCaller caller, UndoRequest request, UndoScope scope, UndoTally tally);
 
     public Task PreviewAsync(HttpContext http) => AnswerAsync(http, isWriting: false, async (caller, request, scope, tally) =>
     {
@@ -50,7 +50,7 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
     private static Task SendAsync(HttpContext http, UndoLine line) =>
         CommandHttp.SendLineAsync(http, JsonSerializer.SerializeToUtf8Bytes(line, UndoWire.Default.UndoLine));
 
-    private static async Task<Result<UndoRequest>> ReadAsync(HttpContext http)
+    private static async Task<AdapterResult<UndoRequest>> ReadAsync(HttpContext http)
     {
         if (await CommandHttp.ReadBodyAsync(http, MaxBodyBytes).ConfigureAwait(false) is not { } body)
         {
@@ -102,7 +102,7 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, context.Stopping);
         var tally = new UndoTally(request.Value!.Limit);
         var running = call(new CommandCaller(new HttpCredentials(http), context, ended.Token), request.Value, scope.Value, tally);
-        Result<UndoReport> report;
+        AdapterResult<UndoReport> report;
         try
         {
             while (!await EndsSoonAsync(running).ConfigureAwait(false))
@@ -115,10 +115,6 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
         catch (OperationCanceledException) when (context.Stopping.IsCancellationRequested)
         {
             report = KvError.Stopped;
-        }
-        catch (LostValueException)
-        {
-            report = KvError.ValueLost;
         }
         finally
         {

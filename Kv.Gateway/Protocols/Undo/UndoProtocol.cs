@@ -1,7 +1,7 @@
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Adapters.Undo;
 using Kv.Actors.Node;
-using Kv.Gateway.Commands;
+using Kv.Actors.Undo;
+using Kv.Gateway.CommandEndpoints;
 
 namespace Kv.Gateway.Undo;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Grpc.Core;
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Adapters.Undo;
 using Kv.Actors.Model;
+using Kv.Actors.Undo;
 using Kv.Gateway.Grpc;
 
 namespace Kv.Gateway.Undo;

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Kv.Gateway.Commands;
+using Kv.Gateway.CommandEndpoints;
 
 namespace Kv.Gateway.Undo;
 
@@ -20,7 +20,6 @@ namespace Kv.Gateway.Undo;
 [JsonSerializable(typeof(UndoLine))]
 internal sealed partial class UndoWire : JsonSerializerContext
 {
-    /// <summary>The paths.</summary>
     public const string Preview = "/v3/undo/preview", Apply = "/v3/undo/apply";
 
     /// <summary>The default and the highest <see cref="UndoRequest.Limit"/>.</summary>

@@ -29,7 +29,6 @@ internal static class V2Bodies
         json.WriteEndObject();
     }
 
-    /// <summary>Writes an error.</summary>
     public static void WriteError(Utf8JsonWriter json, V2Error error)
     {
         json.WriteStartObject();

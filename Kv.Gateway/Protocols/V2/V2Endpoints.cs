@@ -12,7 +12,6 @@ internal sealed class V2Endpoints(StoreClient client, V2Store store, V2Watches w
 {
     public const string Root = "/v2/keys";
 
-    /// <summary>Serves one request.</summary>
     public async Task AnswerAsync(HttpContext http)
     {
         var path = http.Request.Path.Value![Root.Length..];

@@ -22,7 +22,6 @@ internal sealed class V2Members(Func<KvNode> node)
 
     private static readonly JsonSerializerOptions _options = new() { Encoder = JsonBody.Format.Encoder };
 
-    /// <summary>Serves one call.</summary>
     public async Task AnswerAsync(HttpContext http)
     {
         var (state, name) = (node().PublishedState.Current, http.Request.Path.Value![Root.Length..].Trim('/'));
@@ -176,7 +175,6 @@ internal sealed class V2Members(Func<KvNode> node)
         _ => RefuseAsync(http, StatusCodes.Status500InternalServerError, ErrorMap.Text(error)),
     };
 
-    /// <summary>Responds with an error.</summary>
     public static Task RefuseAsync(HttpContext http, int status, string message) =>
         TextResponses.Write(http, status, Json, new JsonObject { ["message"] = message }.ToJsonString(_options));
 

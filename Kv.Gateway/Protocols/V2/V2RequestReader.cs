@@ -32,7 +32,7 @@ internal sealed class V2RequestReader
     /// <summary>Reads and validates the parameters.</summary>
     /// <param name="operation">The operation for its method.</param>
     /// <param name="path">The part of its path after <c>/v2/keys</c>.</param>
-    public static async Task<Result<V2Request>> ReadAsync(HttpRequest http, V2Operation operation, string path)
+    public static async Task<AdapterResult<V2Request>> ReadAsync(HttpRequest http, V2Operation operation, string path)
     {
         IFormCollection form;
         try
@@ -49,7 +49,7 @@ internal sealed class V2RequestReader
         return new V2RequestReader(form, http.Query).Read(operation, path);
     }
 
-    private Result<V2Request> Read(V2Operation operation, string path)
+    private AdapterResult<V2Request> Read(V2Operation operation, string path)
     {
         Require(Field("prevValue") is not "", V2ErrorCode.NoPreviousValue, "\"prevValue\" cannot be empty");
         Require(path.Count('/') <= MaxParts, V2ErrorCode.InvalidField, $"a path has at most {MaxParts} parts");

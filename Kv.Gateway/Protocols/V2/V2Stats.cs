@@ -19,7 +19,6 @@ internal sealed class V2Stats(Func<KvNode> node, V2Watches watches, TimeProvider
     private readonly ConcurrentDictionary<(string Action, bool IsSuccess), long> _calls = new();
     private readonly DateTimeOffset _started = clock.GetUtcNow();
 
-    /// <summary>Serves one page.</summary>
     public Task AnswerAsync(HttpContext http)
     {
         if (!TextResponses.IsGet(http, out var refusal))

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
 using Kv.Gateway.Audit;
 using Kv.Gateway.Logging;
 

@@ -67,11 +67,19 @@ internal static class CatalogAccess
             : StoreError.PermissionDenied;
 
     /// <summary>Maps each key that a transaction changes to its record. A discovery key changes only together with its record.</summary>
-    private static IEnumerable<string> AffectedBy(TxnRequest? change, ServiceCatalog catalog) => change is null ? [] : change.Success
-        .Select(static operation => (operation.RequestPut?.Key ?? operation.RequestDeleteRange.Key).ToStringUtf8())
-        .Where(static key => !key.StartsWith(CatalogKeys.Discovery, StringComparison.Ordinal))
-        .Select(key => key.StartsWith(CatalogKeys.Ids, StringComparison.Ordinal) ? catalog.Indexed(key)?.Key : CatalogKeys.RecordOf(key))
-        .OfType<string>();
+    private static IEnumerable<string> AffectedBy(TxnRequest? change, ServiceCatalog catalog)
+    {
+        if (change is null)
+        {
+            return [];
+        }
+
+        return change.Success
+            .Select(static operation => (operation.RequestPut?.Key ?? operation.RequestDeleteRange.Key).ToStringUtf8())
+            .Where(static key => !key.StartsWith(CatalogKeys.Discovery, StringComparison.Ordinal))
+            .Select(key => key.StartsWith(CatalogKeys.Ids, StringComparison.Ordinal) ? catalog.Indexed(key)?.Key : CatalogKeys.RecordOf(key))
+            .OfType<string>();
+    }
 
     private static (byte[], byte[]) Pair(string stored, string grant) => (CatalogKeys.Bytes(stored), CatalogKeys.Bytes(grant));
 

@@ -94,9 +94,6 @@ internal sealed class CatalogChanges(ServiceCatalog catalog, DateTimeOffset now,
 
     /// <summary>Writes a check's result, unless it is unchanged, or only its output has changed and the last write is recent.</summary>
     /// <param name="owner">The key of the record that has the check.</param>
-    /// <param name="id">The check's id.</param>
-    /// <param name="status">The new status.</param>
-    /// <param name="output">The new output.</param>
     /// <param name="lease">A new lease for a TTL check whose lease has expired; null keeps the current lease.</param>
     public TxnRequest? Update(string owner, string id, string status, string output, LeaseId? lease = null)
     {

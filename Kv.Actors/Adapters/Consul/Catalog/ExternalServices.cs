@@ -21,10 +21,20 @@ internal sealed class ExternalServices(StoreClient store)
         store.WriteCatalogAsync(caller, view => PlanRegistration(view, registration));
 
     /// <summary>Removes a service if its id is given, otherwise a check if its id is given, otherwise the node with all its services.</summary>
-    public Task<AdapterError?> DeregisterAsync(IStoreCaller caller, string node, string serviceId, string checkId) =>
-        serviceId.Length > 0 ? store.WriteCatalogAsync(caller, view => PlanRemoval(view, node, serviceId))
-        : checkId.Length > 0 ? store.WriteCatalogAsync(caller, view => PlanCheckRemoval(view, node, checkId))
-        : DeregisterNodeAsync(caller, node);
+    public Task<AdapterError?> DeregisterAsync(IStoreCaller caller, string node, string serviceId, string checkId)
+    {
+        if (serviceId.Length > 0)
+        {
+            return store.WriteCatalogAsync(caller, view => PlanRemoval(view, node, serviceId));
+        }
+
+        if (checkId.Length > 0)
+        {
+            return store.WriteCatalogAsync(caller, view => PlanCheckRemoval(view, node, checkId));
+        }
+
+        return DeregisterNodeAsync(caller, node);
+    }
 
     /// <summary>Plans a registration, and checks the caller's permissions for all of it.</summary>
     public WritePlan PlanRegistration(StoreView view, CatalogRegistration registration)
@@ -39,10 +49,12 @@ internal sealed class ExternalServices(StoreClient store)
         var serviceKey = service is null ? null : CatalogKeys.Instance(service.Name, name, service.Id);
 
         // If a request names an id twice, the last check counts. An empty key stands for an unknown service.
-        var checks = registration.Checks.Reverse().DistinctBy(static reported => reported.Check.Id).ToLookup(reported =>
-            reported.ServiceId.Length == 0 ? nodeKey
-            : reported.ServiceId == service?.Id ? serviceKey!
-            : catalog.Instance(name, reported.ServiceId)?.Key ?? "");
+        var checks = registration.Checks.Reverse().DistinctBy(static reported => reported.Check.Id).ToLookup(reported => reported.ServiceId switch
+        {
+            "" => nodeKey,
+            var id when id == service?.Id => serviceKey!,
+            var id => catalog.Instance(name, id)?.Key ?? "",
+        });
 
         // A request with only checks of existing instances needs no permission for the node, unless it changes the node.
         string[] named = [.. checks.Select(static owned => owned.Key).Prepend(serviceKey).OfType<string>().DefaultIfEmpty(nodeKey)];

@@ -26,8 +26,15 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
     /// <summary>Returns the catalog as a caller may see it.</summary>
     public static ServiceCatalog VisibleTo(StoreView view) => new(view.Kv, view.Access);
 
-    /// <summary>Finds a node.</summary>
-    public NodeEntry? Node(string name) => name == PlainNode ? AnyPlain() ? _plainNode : null : At(CatalogKeys.Node(name)) as NodeEntry;
+    public NodeEntry? Node(string name)
+    {
+        if (name == PlainNode)
+        {
+            return AnyPlain() ? _plainNode : null;
+        }
+
+        return At(CatalogKeys.Node(name)) as NodeEntry;
+    }
 
     /// <summary>Returns the nodes that members have registered, former members included. It does not read the other nodes.</summary>
     public List<NodeEntry> Members()
@@ -107,9 +114,11 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
     public ServiceEntry? Instance(string node, string id) => Indexed(CatalogKeys.ServiceId(node, id)) as ServiceEntry;
 
     /// <summary>Finds a check by its id, together with the node or instance that has it. <c>serfHealth</c> always means the node's own check.</summary>
-    public (CheckedEntry Owner, CheckEntry Check)? Check(string node, string id) =>
-        (id == CheckDefinition.Member ? At(CatalogKeys.Node(node)) : Indexed(CatalogKeys.CheckId(node, id))) is { } owner && owner.Find(id) is { } check
-            ? (owner, check) : null;
+    public (CheckedEntry Owner, CheckEntry Check)? Check(string node, string id)
+    {
+        var owner = id == CheckDefinition.Member ? At(CatalogKeys.Node(node)) : Indexed(CatalogKeys.CheckId(node, id));
+        return owner is not null && owner.Find(id) is { } check ? (owner, check) : null;
+    }
 
     /// <summary>Enumerates the checks with an id: first that of <see cref="Check"/>, then those that share the id, the newest first.</summary>
     /// <param name="machine">Of the checks that share the id, only those from this machine or an unknown one; null for all.</param>
@@ -120,8 +129,13 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
             yield return first;
         }
 
-        string[] prefixes = id == CheckDefinition.Member ? []
-            : machine is null ? [CatalogKeys.CheckId(node, id) + "/"]
+        if (id == CheckDefinition.Member)
+        {
+            yield break;
+        }
+
+        string[] prefixes = machine is null
+            ? [CatalogKeys.CheckId(node, id) + "/"]
             : [CatalogKeys.SharedCheckIds(node, id, machine), CatalogKeys.SharedCheckIds(node, id, null)];
         foreach (var prefix in prefixes)
         {
@@ -146,10 +160,13 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
             return last;
         }
 
-        return _last = kv.Get(CatalogKeys.Bytes(key)) is not { } version ? null
-            : key.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) ? ReadNode(version)
-            : key.StartsWith(CatalogKeys.Services, StringComparison.Ordinal) ? ReadService(version)
-            : null;
+        _last = kv.Get(CatalogKeys.Bytes(key)) switch
+        {
+            { } version when key.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) => ReadNode(version),
+            { } version when key.StartsWith(CatalogKeys.Services, StringComparison.Ordinal) => ReadService(version),
+            _ => null,
+        };
+        return _last;
     }
 
     /// <summary>Reads one check of the record under a key. Unlike <see cref="At"/>, it does not read the record's other checks.</summary>
@@ -160,9 +177,12 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
             return null;
         }
 
-        var checks = key.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) ? StoredRecords.Node(version)?.Checks
-            : key.StartsWith(CatalogKeys.Services, StringComparison.Ordinal) ? StoredRecords.Service(version)?.Checks
-            : null;
+        var checks = key switch
+        {
+            _ when key.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) => StoredRecords.Node(version)?.Checks,
+            _ when key.StartsWith(CatalogKeys.Services, StringComparison.Ordinal) => StoredRecords.Service(version)?.Checks,
+            _ => null,
+        };
         return checks is not null && StoredRecords.Find(checks, id) is { } definition ? ReadCheck(key, definition, version) : null;
     }
 
@@ -259,9 +279,12 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
             return new CheckEntry(definition, state.Status, state.Output, result.Lease, state.At, created, Math.Max(result.ModRevision, created));
         }
 
-        var (status, output) = definition.Ttl is null
-            ? (definition.Status ?? CheckDefinition.Critical, "")
-            : (CheckDefinition.Critical, definition.Id == CheckDefinition.Member ? "Agent not live or unreachable" : "TTL expired");
+        var (status, output) = definition switch
+        {
+            { Ttl: null } => (definition.Status ?? CheckDefinition.Critical, ""),
+            _ when definition.Id == CheckDefinition.Member => (CheckDefinition.Critical, "Agent not live or unreachable"),
+            _ => (CheckDefinition.Critical, "TTL expired"),
+        };
         return new CheckEntry(definition, status, output, LeaseId.None, null, created, record.ModRevision);
     }
 
@@ -283,9 +306,17 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
 
     private static List<ServiceEntry> Sorted(List<ServiceEntry> entries)
     {
-        entries.Sort(static (one, other) => string.CompareOrdinal(one.Record.Name, other.Record.Name) is not 0 and var byName ? byName
-            : string.CompareOrdinal(one.Node, other.Node) is not 0 and var byNode ? byNode
-            : string.CompareOrdinal(one.Record.Id, other.Record.Id));
+        entries.Sort(static (one, other) =>
+        {
+            var byName = string.CompareOrdinal(one.Record.Name, other.Record.Name);
+            if (byName != 0)
+            {
+                return byName;
+            }
+
+            var byNode = string.CompareOrdinal(one.Node, other.Node);
+            return byNode != 0 ? byNode : string.CompareOrdinal(one.Record.Id, other.Record.Id);
+        });
         return entries;
     }
 }

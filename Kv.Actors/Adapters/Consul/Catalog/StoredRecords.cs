@@ -41,14 +41,19 @@ internal static class StoredRecords
         {
             var key = CatalogKeys.Text(version.Key);
             var end = key.LastIndexOf('/');
-            known = end > CatalogKeys.Discovery.Length && end < key.Length - 1 && !key.AsSpan(end + 1).StartsWith(CatalogKeys.PublishedMark)
-                && PlainAddress.TryRead(CatalogKeys.Text(version.ReadValue().Span), out var address)
-                ? new ServiceEntry(
-                    new ServiceRecord(
-                        key[(end + 1)..], key[CatalogKeys.Discovery.Length..end], ServiceCatalog.PlainNode, address.Host, address.Port,
-                        Meta: address.IsSecure ? new Dictionary<string, string> { ["secure"] = "true" } : null),
-                    key, [], version.CreateRevision, version.ModRevision)
-                : _malformed;
+            var hasNameAndId = end > CatalogKeys.Discovery.Length && end < key.Length - 1 && !key.AsSpan(end + 1).StartsWith(CatalogKeys.PublishedMark);
+            if (hasNameAndId && PlainAddress.TryRead(CatalogKeys.Text(version.ReadValue().Span), out var address))
+            {
+                var meta = address.IsSecure ? new Dictionary<string, string> { ["secure"] = "true" } : null;
+                var record = new ServiceRecord(
+                    key[(end + 1)..], key[CatalogKeys.Discovery.Length..end], ServiceCatalog.PlainNode, address.Host, address.Port, Meta: meta);
+                known = new ServiceEntry(record, key, [], version.CreateRevision, version.ModRevision);
+            }
+            else
+            {
+                known = _malformed;
+            }
+
             _decoded.AddOrUpdate(version, known);
         }
 
@@ -56,9 +61,16 @@ internal static class StoredRecords
     }
 
     /// <summary>Finds a check among those of a decoded record. O(1) after the first call for that record.</summary>
-    public static CheckDefinition? Find(CheckDefinition[] checks, string id) => checks is [var only]
-        ? only.Id == id ? only : null
-        : _checksById.GetValue(checks, static all => all.DistinctBy(static check => check.Id).ToDictionary(static check => check.Id)).GetValueOrDefault(id);
+    public static CheckDefinition? Find(CheckDefinition[] checks, string id)
+    {
+        if (checks is [var only])
+        {
+            return only.Id == id ? only : null;
+        }
+
+        var byId = _checksById.GetValue(checks, static all => all.DistinctBy(static check => check.Id).ToDictionary(static check => check.Id));
+        return byId.GetValueOrDefault(id);
+    }
 
     private static T? Decode<T>(KeyVersion version, JsonTypeInfo<T> type, Func<T, byte[], bool> isValid)
         where T : class

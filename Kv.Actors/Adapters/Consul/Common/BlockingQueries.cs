@@ -16,7 +16,7 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
     /// <param name="caller">Is authenticated again if users or roles change during the wait.</param>
     /// <param name="view">The state in which the caller was authenticated.</param>
     /// <exception cref="OperationCanceledException">The caller has gone.</exception>
-    public async Task<Result<TResponse>> RunAsync(IStoreCaller caller, StoreView view, BlockingQuery<TResponse> query)
+    public async Task<AdapterResult<TResponse>> RunAsync(IStoreCaller caller, StoreView view, BlockingQuery<TResponse> query)
     {
         // A restore has undone the change that the client saw last. Clients start again when an index decreases.
         if (query.Index < view.Root.Lineage.FirstRevision && query.IndexIn(view) is var index && index < query.Index)
@@ -44,13 +44,13 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
     }
 
     /// <summary>Moves a view to another state, in which the caller may have other permissions.</summary>
-    private static ValueTask<Result<StoreView>> AdvanceAsync(IStoreCaller caller, StoreView view, StoreRoot root) =>
+    private static ValueTask<AdapterResult<StoreView>> AdvanceAsync(IStoreCaller caller, StoreView view, StoreRoot root) =>
         ReferenceEquals(root.Auth, view.Root.Auth)
-            ? ValueTask.FromResult<Result<StoreView>>(view with { Root = root })
+            ? ValueTask.FromResult<AdapterResult<StoreView>>(view with { Root = root })
             : StoreClient.AuthorizeAsync(caller, root);
 
     /// <summary>Returns the state to respond from.</summary>
-    private async Task<Result<StoreView>> WaitAsync(IStoreCaller caller, StoreView view, BlockingQuery<TResponse> query, Group group)
+    private async Task<AdapterResult<StoreView>> WaitAsync(IStoreCaller caller, StoreView view, BlockingQuery<TResponse> query, Group group)
     {
         await feed.WatchingAsync().WaitAsync(caller.Aborted).ConfigureAwait(false);
 

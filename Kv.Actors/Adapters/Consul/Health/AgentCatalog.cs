@@ -103,10 +103,16 @@ internal sealed class AgentCatalog(StoreView view, string self, string? machine)
         && (relation == Relation.Own || (relation == Relation.Unknown && service.Address is { } address && Machines.NamesOneMachine(address)));
 
     /// <summary>An instance also belongs to the machine that it runs on, so a deployment tool may register it.</summary>
-    private Relation RelationTo(ServiceEntry entry) =>
-        entry.Record.Name == MemberNode.Service && !IsSelf(entry.Node) ? Relation.Foreign
-        : machine is not null && entry.Record.Address is { } address && Machines.AreSame(_all, address, machine) ? Relation.Own
-        : RelationTo(entry.Origin);
+    private Relation RelationTo(ServiceEntry entry)
+    {
+        if (entry.Record.Name == MemberNode.Service && !IsSelf(entry.Node))
+        {
+            return Relation.Foreign;
+        }
+
+        var hasOwnAddress = machine is not null && entry.Record.Address is { } address && Machines.AreSame(_all, address, machine);
+        return hasOwnAddress ? Relation.Own : RelationTo(entry.Origin);
+    }
 
     /// <summary>Any machine may change a check of this member's node, or of an unknown machine's instance, unless it has its own with that id.</summary>
     private Relation RelationToCheck(CheckedEntry owner, string checkId)
@@ -118,13 +124,23 @@ internal sealed class AgentCatalog(StoreView view, string self, string? machine)
             return ofService == Relation.Unknown && ofCheck == Relation.Own ? Relation.Own : ofService;
         }
 
-        return IsSelf(owner.Node) ? ofCheck == Relation.Foreign ? Relation.Unknown : Relation.Own
-            : checkId == CheckDefinition.NodeMaintenance ? Relation.Foreign
-            : ofCheck;
+        if (IsSelf(owner.Node))
+        {
+            return ofCheck == Relation.Foreign ? Relation.Unknown : Relation.Own;
+        }
+
+        return checkId == CheckDefinition.NodeMaintenance ? Relation.Foreign : ofCheck;
     }
 
-    private Relation RelationTo(string? origin) =>
-        machine is null || origin is null ? Relation.Unknown : Machines.AreSame(_all, origin, machine) ? Relation.Own : Relation.Foreign;
+    private Relation RelationTo(string? origin)
+    {
+        if (machine is null || origin is null)
+        {
+            return Relation.Unknown;
+        }
+
+        return Machines.AreSame(_all, origin, machine) ? Relation.Own : Relation.Foreign;
+    }
 
     private IEnumerable<ServiceEntry> Instances(ServiceCatalog catalog, string first, string id)
     {

@@ -79,9 +79,16 @@ internal sealed class AgentServices(StoreClient store)
 
     /// <summary>Removes a check. Unknown ids and <c>serfHealth</c> are ignored.</summary>
     public Task<AdapterError?> DeregisterCheckAsync(IStoreCaller caller, string checkId) => store.WriteCatalogAsync(caller, view =>
-        checkId == CheckDefinition.Member ? WritePlan.NoChange
-        : CatalogIn(view).FindWritableOwner(checkId) is { } owner ? CatalogAccess.IfPermitted(view, owner.Key, Changes(view).RemoveCheck(owner, checkId))
-        : new WritePlan(null, RefusalOfCheck(view, checkId)));
+    {
+        if (checkId == CheckDefinition.Member)
+        {
+            return WritePlan.NoChange;
+        }
+
+        return CatalogIn(view).FindWritableOwner(checkId) is { } owner
+            ? CatalogAccess.IfPermitted(view, owner.Key, Changes(view).RemoveCheck(owner, checkId))
+            : new WritePlan(null, RefusalOfCheck(view, checkId));
+    });
 
     /// <summary>Handles a client's report for a TTL check: renews the check's lease, and writes the result only if it has changed.</summary>
     public async Task<AdapterError?> ReportAsync(IStoreCaller caller, StoreView view, string checkId, string status, string output)
@@ -159,10 +166,21 @@ internal sealed class AgentServices(StoreClient store)
     private AdapterError? RefusalOfCheck(StoreView view, string id) => Refusal(view, new ServiceCatalog(view.Kv).Check(Self, id)?.Owner, $"Check \"{id}\"");
 
     /// <summary>Explains why the caller cannot change the record that has an id at this member. Returns null if there is no such record.</summary>
-    private static AdapterError? Refusal(StoreView view, CheckedEntry? entry, string subject) => entry is null ? null
-        : !CatalogAccess.CanWrite(view, entry.Key) ? StoreError.PermissionDenied
-        : ConsulError.NotFound(
+    private static AdapterError? Refusal(StoreView view, CheckedEntry? entry, string subject)
+    {
+        if (entry is null)
+        {
+            return null;
+        }
+
+        if (!CatalogAccess.CanWrite(view, entry.Key))
+        {
+            return StoreError.PermissionDenied;
+        }
+
+        return ConsulError.NotFound(
             $"{subject} was registered by another machine ({entry.Origin}). Use /v1/catalog/deregister to remove it, or see kv.consul.separate-machines");
+    }
 
     private static CheckDefinition MaintenanceCheck(string id, string name, string subject, string? reason) => new(
         id, name, CheckDefinition.Maintenance,

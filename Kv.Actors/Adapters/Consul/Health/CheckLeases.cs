@@ -8,11 +8,10 @@ namespace Kv.Actors.Adapters.Consul.Health;
 internal static class CheckLeases
 {
     /// <summary>Renews or grants a lease for each TTL check of a registration. If the registration then fails, the new leases expire unused.</summary>
-    /// <param name="store">The store client.</param>
     /// <param name="checks">The checks to register.</param>
     /// <param name="before">The existing record, if there is one.</param>
     /// <returns>The new leases by check id.</returns>
-    public static async Task<Result<Dictionary<string, LeaseId>>> GrantAsync(StoreClient store, CheckDefinition[] checks, CheckedEntry? before)
+    public static async Task<AdapterResult<Dictionary<string, LeaseId>>> GrantAsync(StoreClient store, CheckDefinition[] checks, CheckedEntry? before)
     {
         var leases = new Dictionary<string, LeaseId>();
         foreach (var check in checks)
@@ -46,6 +45,6 @@ internal static class CheckLeases
 
     /// <summary>Renews the lease of a check's result.</summary>
     /// <returns>False if there is no lease or it has expired.</returns>
-    public static async Task<Result<bool>> RenewAsync(StoreClient store, CheckEntry? check) =>
+    public static async Task<AdapterResult<bool>> RenewAsync(StoreClient store, CheckEntry? check) =>
         check is null || check.Lease.IsNone ? false : await store.RenewLeaseAsync(check.Lease).ConfigureAwait(false);
 }

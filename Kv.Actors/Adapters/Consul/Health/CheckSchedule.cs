@@ -44,7 +44,13 @@ internal sealed class CheckSchedule(int maxCalls, Prng random)
         }
         else
         {
-            known = new Entry(key, check) { Queue = status is null ? _new : status == CheckDefinition.Critical ? _silent : _answering };
+            var queue = status switch
+            {
+                null => _new,
+                CheckDefinition.Critical => _silent,
+                _ => _answering,
+            };
+            known = new Entry(key, check) { Queue = queue };
             _entries.Add(key, known);
         }
 

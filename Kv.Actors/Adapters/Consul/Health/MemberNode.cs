@@ -8,7 +8,6 @@ namespace Kv.Actors.Adapters.Consul.Health;
 
 /// <summary>Registers this member as a node of the catalog. Its <c>serfHealth</c> check passes as long as the member renews a lease.</summary>
 /// <remarks>The member does not revoke the lease when it stops, so a restart within the TTL affects neither the node nor its services.</remarks>
-/// <param name="store">The store client.</param>
 /// <param name="address">The host name or IP address at which clients reach this member.</param>
 /// <param name="port">The port of the member's <c>consul</c> service.</param>
 internal sealed class MemberNode(StoreClient store, string address, int port)

@@ -13,23 +13,22 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <param name="Session">The session that holds the lock; empty for none.</param>
 /// <param name="CreateIndex">The create revision; 0 if the current transaction creates the entry.</param>
 /// <param name="ModifyIndex">The mod revision; 0 if the current transaction changes the entry.</param>
-internal sealed record KvEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemory<byte> Fresh, KvMeta Meta, string Session, long CreateIndex, long ModifyIndex)
+internal sealed record ConsulEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemory<byte> Fresh, KvMeta Meta, string Session, long CreateIndex, long ModifyIndex)
 {
     /// <summary>The value. Reading it may access the disk.</summary>
     public ReadOnlyMemory<byte> Value => Stored?.ReadValue() ?? Fresh;
 
-    /// <summary>Finds a key.</summary>
-    public static KvEntry? Find(MvccRoot kv, ReadOnlySpan<byte> name) =>
+    public static ConsulEntry? Find(MvccRoot kv, ReadOnlySpan<byte> name) =>
         kv.Get(ConsulKeys.In(ConsulKeys.Kv, name)) is { } value ? Of(kv, value, kv.Get(ConsulKeys.In(ConsulKeys.Meta, name))) : null;
 
     /// <summary>Lists the entries under a prefix, sorted by key.</summary>
-    public static List<KvEntry> List(MvccRoot kv, ReadOnlySpan<byte> prefix) => ListRange(kv, KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)));
+    public static List<ConsulEntry> List(MvccRoot kv, ReadOnlySpan<byte> prefix) => ListRange(kv, KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)));
 
     /// <summary>Lists the entries under a prefix that a caller may read, sorted by key. The other entries cost nothing.</summary>
-    public static List<KvEntry> ListReadable(StoreView view, ReadOnlySpan<byte> prefix) =>
+    public static List<ConsulEntry> ListReadable(StoreView view, ReadOnlySpan<byte> prefix) =>
         [.. view.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).SelectMany(range => ListRange(view.Kv, range))];
 
-    private static List<KvEntry> ListRange(MvccRoot kv, KeyRange range)
+    private static List<ConsulEntry> ListRange(MvccRoot kv, KeyRange range)
     {
         var values = Range(kv, range);
         if (values.Length == 0)
@@ -38,7 +37,7 @@ internal sealed record KvEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemory<b
         }
 
         var metas = Range(kv, new KeyRange(MetaKeyOf(values[0]), [.. MetaKeyOf(values[^1]), 0]));
-        var (list, next) = (new List<KvEntry>(values.Length), 0);
+        var (list, next) = (new List<ConsulEntry>(values.Length), 0);
         foreach (var value in values)
         {
             var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
@@ -55,12 +54,12 @@ internal sealed record KvEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemory<b
     }
 
     /// <summary>Assembles an entry. Metadata older than the value belongs to an earlier key that was deleted through etcd's API, and is ignored.</summary>
-    public static KvEntry Of(MvccRoot kv, KeyVersion value, KeyVersion? stored)
+    public static ConsulEntry Of(MvccRoot kv, KeyVersion value, KeyVersion? stored)
     {
         var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
         var meta = stored?.ModRevision >= value.CreateRevision ? KvMeta.Read(stored.ReadValue()) : KvMeta.None;
         var isHeld = meta.Session.Length > 0 && kv.Get(ConsulKeys.In(ConsulKeys.Lock, name))?.ModRevision >= value.CreateRevision;
-        return new KvEntry(name.ToArray(), value, default, meta, isHeld ? meta.Session : "", value.CreateRevision, value.ModRevision);
+        return new ConsulEntry(name.ToArray(), value, default, meta, isHeld ? meta.Session : "", value.CreateRevision, value.ModRevision);
     }
 
     /// <summary>Whether the entry has this value. The stored value is read only if the lengths are equal.</summary>

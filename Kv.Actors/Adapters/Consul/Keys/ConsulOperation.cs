@@ -11,7 +11,7 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <param name="Flags">The flags to write.</param>
 /// <param name="Index">The modify index that the key must have, for check-and-set verbs.</param>
 /// <param name="Session">The session id, for the verbs about locks.</param>
-internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte> Value = default, ulong Flags = 0, ulong Index = 0, string Session = "")
+internal sealed record ConsulOperation(string Verb, byte[] Key, ReadOnlyMemory<byte> Value = default, ulong Flags = 0, ulong Index = 0, string Session = "")
 {
     public const string Set = "set", Cas = "cas", Lock = "lock", Unlock = "unlock", Delete = "delete", DeleteCas = "delete-cas", DeleteTree = "delete-tree";
 
@@ -26,7 +26,7 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
     private string Name => Quote(Encoding.UTF8.GetString(Key));
 
     /// <summary>Returns the error that Consul finds before it runs any operation of a transaction, or null.</summary>
-    public AdapterError? Precheck(KvTxn txn) => this switch
+    public AdapterError? Precheck(ConsulTxn txn) => this switch
     {
         { Key.Length: 0, Verb: not DeleteTree } => ConsulError.Invalid("Must provide key"),
         _ when !IsPermitted(txn) => StoreError.PermissionDenied,
@@ -36,14 +36,14 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
 
     /// <summary>Validates the operation, adds it to a transaction and appends its results.</summary>
     /// <returns>Null, or the reason why it fails.</returns>
-    public AdapterError? Apply(KvTxn txn, List<KvResult> results) => Validate(txn) ?? Run(txn, results);
+    public AdapterError? Apply(ConsulTxn txn, List<KvResult> results) => Validate(txn) ?? Run(txn, results);
 
     private static string Quote(string text) =>
         $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
     private static ConsulError Failed(string text) => ConsulError.ConditionFailed(text);
 
-    private bool IsPermitted(KvTxn txn) => Verb switch
+    private bool IsPermitted(ConsulTxn txn) => Verb switch
     {
         GetTree => true,                                       // it leaves out the keys that the caller may not read
         DeleteTree => txn.CanWriteTree(Key),
@@ -51,7 +51,7 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
         _ => IsWrite ? txn.CanWrite(Key) : txn.CanRead(Key),
     };
 
-    private AdapterError? Validate(KvTxn txn)
+    private AdapterError? Validate(ConsulTxn txn)
     {
         if (!IsWrite && Verb is not (Get or GetOrEmpty or GetTree or CheckIndex or CheckSession or CheckNotExists))
         {
@@ -71,7 +71,7 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
         };
     }
 
-    private ConsulError? Run(KvTxn txn, List<KvResult> results)
+    private ConsulError? Run(ConsulTxn txn, List<KvResult> results)
     {
         switch (Verb)
         {
@@ -99,7 +99,7 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
             case GetOrEmpty:
                 results.Add(txn.Get(Key) is { } stored
                     ? new KvResult(stored, HasValue: true)
-                    : new KvResult(new KvEntry(Key, null, default, new KvMeta(Flags), "", 0, 0), HasValue: false, IsMissing: true));
+                    : new KvResult(new ConsulEntry(Key, null, default, new KvMeta(Flags), "", 0, 0), HasValue: false, IsMissing: true));
                 return null;
             case GetTree:
                 results.AddRange(txn.List(Key).Select(static entry => new KvResult(entry, HasValue: true)));
@@ -111,7 +111,7 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
                 return error;
         }
 
-        bool Report(KvEntry? entry, bool hasValue = false)
+        bool Report(ConsulEntry? entry, bool hasValue = false)
         {
             if (entry is not null)
             {
@@ -123,7 +123,7 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
     }
 
     /// <summary>Evaluates a verb that reads one key.</summary>
-    private ConsulError? Check(KvEntry? found) => (Verb, found) switch
+    private ConsulError? Check(ConsulEntry? found) => (Verb, found) switch
     {
         (Get, null) => Failed($"key {Name} doesn't exist"),
         (CheckIndex, null) => Failed($"failed to check index, key {Name} doesn't exist"),

@@ -11,9 +11,9 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <summary>Plans changes of Consul's keys in one view. Each operation sees the effects of the earlier ones.</summary>
 /// <remarks>
 /// <see cref="Build"/> returns one store transaction, whose conditions cover everything that the operations read. A change of the flags or of the lock
-/// also rewrites the value, so the indexes of an entry are the revisions of a single store key. <see cref="KvOperation"/> checks permissions.
+/// also rewrites the value, so the indexes of an entry are the revisions of a single store key. <see cref="ConsulOperation"/> checks permissions.
 /// </remarks>
-internal sealed class KvTxn(StoreView view)
+internal sealed class ConsulTxn(StoreView view)
 {
     private readonly SortedDictionary<byte[], Draft> _drafts = new(Comparer<byte[]>.Create(static (one, other) => one.AsSpan().SequenceCompareTo(other)));
     private readonly List<byte[]> _deletedTrees = [];
@@ -38,7 +38,7 @@ internal sealed class KvTxn(StoreView view)
     public Session? FindSession(string id) => Session.Find(view.Kv, id) is { Lease.IsNone: false } session ? session : null;
 
     /// <summary>Reads a key.</summary>
-    public KvEntry? Get(byte[] name)
+    public ConsulEntry? Get(byte[] name)
     {
         var draft = Load(name);
         draft.IsObserved = true;
@@ -46,7 +46,7 @@ internal sealed class KvTxn(StoreView view)
     }
 
     /// <summary>Lists the entries under a prefix that the caller may read.</summary>
-    public List<KvEntry> List(byte[] prefix)
+    public List<ConsulEntry> List(byte[] prefix)
     {
         _conditions.AddRange(view.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).Select(range => new Compare
         {
@@ -56,7 +56,7 @@ internal sealed class KvTxn(StoreView view)
             Result = Compare.Types.CompareResult.Less,
             ModRevision = view.Kv.CurrentRevision + 1,        // no key was added; each listed key has its own condition
         }));
-        foreach (var stored in KvEntry.ListReadable(view, prefix))
+        foreach (var stored in ConsulEntry.ListReadable(view, prefix))
         {
             Load(stored.Name).IsObserved = true;
         }
@@ -66,23 +66,27 @@ internal sealed class KvTxn(StoreView view)
     }
 
     /// <summary>Sets a key. A locked key stays locked.</summary>
-    public KvEntry Set(byte[] name, ReadOnlyMemory<byte> value, ulong flags)
+    public ConsulEntry Set(byte[] name, ReadOnlyMemory<byte> value, ulong flags)
     {
         var draft = Load(name);
-        return draft.Now is { } now
-            ? Write(draft, value, now.Session.Length > 0 ? now.Meta with { Flags = flags, LockIndex = 0 } : new KvMeta(flags), now.Session)
-            : Write(draft, value, new KvMeta(flags), "");
+        if (draft.Now is not { } now)
+        {
+            return Write(draft, value, new KvMeta(flags), "");
+        }
+
+        var meta = now.Session.Length > 0 ? now.Meta with { Flags = flags, LockIndex = 0 } : new KvMeta(flags);
+        return Write(draft, value, meta, now.Session);
     }
 
     /// <summary>Sets a key if it has this modify index, where 0 means that it must not exist. Returns null otherwise.</summary>
-    public KvEntry? SetIf(byte[] name, ReadOnlyMemory<byte> value, ulong flags, ulong index)
+    public ConsulEntry? SetIf(byte[] name, ReadOnlyMemory<byte> value, ulong flags, ulong index)
     {
         var draft = Load(name);
         draft.IsObserved = true;
-        return (draft.Now is null ? index == 0 : index != 0 && (ulong)draft.Now.ModifyIndex == index) ? Set(name, value, flags) : null;
+        var matches = draft.Now is null ? index == 0 : index != 0 && (ulong)draft.Now.ModifyIndex == index;
+        return matches ? Set(name, value, flags) : null;
     }
 
-    /// <summary>Deletes a key.</summary>
     public void Delete(byte[] name)
     {
         Load(name).Now = null;
@@ -125,7 +129,7 @@ internal sealed class KvTxn(StoreView view)
     public bool IsDelayed(byte[] name) => view.Kv.Get(ConsulKeys.In(ConsulKeys.Delay, name)) is { Lease.IsNone: false };
 
     /// <summary>Sets a key and locks it for a session. Returns null if another session holds the lock, or during a lock-delay.</summary>
-    public KvEntry? Acquire(byte[] name, ReadOnlyMemory<byte> value, ulong flags, Session holder)
+    public ConsulEntry? Acquire(byte[] name, ReadOnlyMemory<byte> value, ulong flags, Session holder)
     {
         var session = holder.Id;
         var draft = Load(name);
@@ -144,7 +148,7 @@ internal sealed class KvTxn(StoreView view)
     }
 
     /// <summary>Sets a key and releases its lock. Returns null if the session does not hold the lock.</summary>
-    public KvEntry? Release(byte[] name, ReadOnlyMemory<byte> value, ulong flags, string session)
+    public ConsulEntry? Release(byte[] name, ReadOnlyMemory<byte> value, ulong flags, string session)
     {
         var draft = Load(name);
         draft.IsObserved = true;
@@ -241,7 +245,7 @@ internal sealed class KvTxn(StoreView view)
         }
     }
 
-    private static KvEntry Write(Draft draft, ReadOnlyMemory<byte> value, KvMeta meta, string session)
+    private static ConsulEntry Write(Draft draft, ReadOnlyMemory<byte> value, KvMeta meta, string session)
     {
         if (draft.Now is { } now && now.Meta == meta && now.Session == session && now.HasValue(value.Span))
         {
@@ -249,7 +253,7 @@ internal sealed class KvTxn(StoreView view)
             return now;                                        // as in Consul, an unchanged entry keeps its index
         }
 
-        return draft.Now = new KvEntry(draft.Name, null, value, meta, session, draft.Now?.CreateIndex ?? 0, 0);
+        return draft.Now = new ConsulEntry(draft.Name, null, value, meta, session, draft.Now?.CreateIndex ?? 0, 0);
     }
 
     private Draft Load(byte[] name)
@@ -267,7 +271,7 @@ internal sealed class KvTxn(StoreView view)
             ExpiredLocks.Add(name);
         }
 
-        var before = value is null ? null : KvEntry.Of(view.Kv, value, meta);
+        var before = value is null ? null : ConsulEntry.Of(view.Kv, value, meta);
         _drafts[name] = draft = new Draft(name, value, meta, holder, before) { Lease = holder?.Lease ?? default, IsExpired = isExpired };
         if (_deletedTrees.Exists(prefix => name.AsSpan().StartsWith(prefix)))
         {
@@ -278,7 +282,7 @@ internal sealed class KvTxn(StoreView view)
     }
 
     /// <summary>The stored state of a key, and its state after the operations so far.</summary>
-    private sealed class Draft(byte[] name, KeyVersion? value, KeyVersion? meta, KeyVersion? holder, KvEntry? before)
+    private sealed class Draft(byte[] name, KeyVersion? value, KeyVersion? meta, KeyVersion? holder, ConsulEntry? before)
     {
         public byte[] Name => name;
 
@@ -288,9 +292,9 @@ internal sealed class KvTxn(StoreView view)
 
         public KeyVersion? Lock => holder;
 
-        public KvEntry? Before { get; } = before;
+        public ConsulEntry? Before { get; } = before;
 
-        public KvEntry? Now { get; set; } = before;
+        public ConsulEntry? Now { get; set; } = before;
 
         /// <summary>The lease of the session that holds the lock.</summary>
         public LeaseId Lease { get; set; }

@@ -135,7 +135,7 @@ internal sealed class ExpiredLocks(StoreClient store)
     }
 
     /// <summary>Grants the lease of a lock-delay. Returns no lease for a delay of zero.</summary>
-    private async Task<Result<LeaseId>> BeginDelayAsync(TimeSpan delay)
+    private async Task<AdapterResult<LeaseId>> BeginDelayAsync(TimeSpan delay)
     {
         if (delay <= TimeSpan.Zero)
         {

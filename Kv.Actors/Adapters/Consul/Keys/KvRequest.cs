@@ -5,7 +5,7 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <summary>Operations on keys that take effect together or not at all.</summary>
 /// <param name="Operations">A null stands for an empty operation of a transaction, which only takes up a position.</param>
 /// <param name="IsTransaction">Whether the request came through the transaction API, which checks all operations before it runs any.</param>
-internal sealed record KvRequest(IReadOnlyList<KvOperation?> Operations, bool IsTransaction)
+internal sealed record KvRequest(IReadOnlyList<ConsulOperation?> Operations, bool IsTransaction)
 {
     /// <summary>The failure of the operation whose results <see cref="AdmitsResults"/> refused.</summary>
     public static ConsulError ResultsTooLarge { get; } = ConsulError.Invalid("the results of the transaction are too large");
@@ -18,13 +18,13 @@ internal sealed record KvRequest(IReadOnlyList<KvOperation?> Operations, bool Is
 
     /// <summary>Whether all operations that can change a key are deletions.</summary>
     public bool OnlyDeletes => Operations.All(static operation =>
-        operation is null or { IsWrite: false } or { Verb: KvOperation.Delete or KvOperation.DeleteCas or KvOperation.DeleteTree });
+        operation is null or { IsWrite: false } or { Verb: ConsulOperation.Delete or ConsulOperation.DeleteCas or ConsulOperation.DeleteTree });
 
     /// <summary>Creates a request with one operation.</summary>
-    public static KvRequest Of(KvOperation operation) => new([operation], IsTransaction: false);
+    public static KvRequest Of(ConsulOperation operation) => new([operation], IsTransaction: false);
 
     /// <summary>Adds the operations to a transaction. As in Consul, it continues after an error, so that the response lists all errors.</summary>
-    public KvResponse ApplyTo(KvTxn txn)
+    public KvResponse ApplyTo(ConsulTxn txn)
     {
         var response = new KvResponse([], []);
         for (var i = 0; IsTransaction && i < Operations.Count; i++)

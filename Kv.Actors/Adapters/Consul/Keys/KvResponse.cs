@@ -14,7 +14,7 @@ internal sealed record KvResponse(List<KvResult> Results, List<KvFailure> Failur
 
 /// <summary>An entry that an operation read or wrote. Only the <c>get</c> verbs return its value.</summary>
 /// <remarks>A missing key, which <c>get-or-empty</c> reports, has the indexes 0.</remarks>
-internal sealed record KvResult(KvEntry Entry, bool HasValue, bool IsMissing = false)
+internal sealed record KvResult(ConsulEntry Entry, bool HasValue, bool IsMissing = false)
 {
     /// <summary>An estimate of the entry's size in a response, where the value is in base64. It does not read the value.</summary>
     public long ResponseBytes => 200 + Entry.Name.Length + (HasValue ? (Entry.Stored?.ValueLength ?? Entry.Fresh.Length) * 4L / 3 : 0);

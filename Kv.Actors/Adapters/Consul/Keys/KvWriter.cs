@@ -7,7 +7,7 @@ internal sealed class KvWriter(StoreClient store, ExpiredLocks expiredLocks)
 {
     /// <summary>Plans the request as one conditional transaction and commits it. After a conflict it plans again.</summary>
     /// <returns>The response, which lists the operations that failed, or an error that concerns the whole request.</returns>
-    public async Task<Result<KvResponse>> WriteAsync(IStoreCaller caller, KvRequest request)
+    public async Task<AdapterResult<KvResponse>> WriteAsync(IStoreCaller caller, KvRequest request)
     {
         var write = new ConditionalWrite(store, caller);
         while (true)
@@ -18,7 +18,7 @@ internal sealed class KvWriter(StoreClient store, ExpiredLocks expiredLocks)
                 return view.Error;
             }
 
-            var txn = new KvTxn(view.Value);
+            var txn = new ConsulTxn(view.Value);
             var response = request.ApplyTo(txn);
             var change = response.Succeeded ? txn.Build() : null;
             if (txn.ExpiredLocks.Count > 0)

@@ -21,7 +21,6 @@ internal sealed record Session(
     /// <summary>The values of <see cref="Behavior"/>.</summary>
     public const string Releases = "release", Deletes = "delete";
 
-    /// <summary>The length of a session id.</summary>
     public const int IdLength = 36;
 
     /// <summary>The session's key in the store; null before the session is created.</summary>

@@ -20,7 +20,6 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
 
     /// <summary>Creates a session, if its node exists and none of its checks is missing or critical.</summary>
     /// <param name="caller">Becomes the session's owner.</param>
-    /// <param name="session">The new session.</param>
     /// <param name="ttl">The parsed <see cref="Session.Ttl"/>; zero for none.</param>
     /// <exception cref="OperationCanceledException">The caller has gone.</exception>
     public async Task<AdapterError?> CreateAsync(IStoreCaller caller, Session session, TimeSpan ttl)
@@ -51,7 +50,7 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
 
     /// <summary>Renews a session for its TTL, without writing to the log.</summary>
     /// <returns>False if the session has expired.</returns>
-    public async Task<Result<bool>> RenewAsync(StoreView view, Session session)
+    public async Task<AdapterResult<bool>> RenewAsync(StoreView view, Session session)
     {
         if (!SessionAccess.CanRenew(view, session))
         {

@@ -2,8 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Settings;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Authentication;
 
@@ -54,7 +54,6 @@ internal sealed class ClientCredentials
     }
 
     /// <summary>Handles a SASL request. Without configured users it succeeds and proves nothing, as in ZooKeeper.</summary>
-    /// <param name="token">The client's token.</param>
     /// <param name="randomBytes">Returns unpredictable bytes.</param>
     /// <param name="reply">The server's token, which may be null.</param>
     /// <returns>Null, or the name with which the login failed.</returns>

@@ -1,6 +1,6 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -52,7 +52,6 @@ internal sealed partial class ClientConnection
     }
 
     /// <summary>Appends the notifications up to the current state, and the reply from that state.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="leaseKeys">For getEphemerals, the keys of the session's lease.</param>
     private void Answer(ClientRequest request, IReadOnlyList<byte[]>? leaseKeys = null)
     {

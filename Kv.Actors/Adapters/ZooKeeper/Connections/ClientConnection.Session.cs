@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
 using Kv.Actors.Replication;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -202,7 +202,12 @@ internal sealed partial class ClientConnection
             (_isEnding, token) = (true, null);
         }
 
-        var error = !_isEnding ? ZooError.None : MayUseTree() ? ZooError.AuthFailed : ZooError.AuthenticationRequired;
+        var error = ZooError.None;
+        if (_isEnding)
+        {
+            error = MayUseTree() ? ZooError.AuthFailed : ZooError.AuthenticationRequired;
+        }
+
         var start = _output.BeginReply(request.Xid, 0, error);
         _output.WriteInt(token?.Length ?? -1);
         _output.WriteRaw(token);

@@ -1,7 +1,7 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 

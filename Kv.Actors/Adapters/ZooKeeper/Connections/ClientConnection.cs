@@ -1,8 +1,8 @@
 using Kv.Actors.Adapters.ZooKeeper.Authentication;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Adapters.ZooKeeper.Watches;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -36,7 +36,8 @@ internal sealed partial class ClientConnection : IWatcher
     {
         (_services, _socket, Opened) = (services, socket, services.Now);
         _credentials = new ClientCredentials(services.Settings, socket.Remote?.Address, socket.CertificateSubject);
-        (_wake, _room) = (new WakeSignal(services.Store.Node.Setup.Shared.Executor), new WakeSignal(services.Store.Node.Setup.Shared.Executor));
+        _wake = new WakeSignal(services.Store.Executor);
+        _room = new WakeSignal(services.Store.Executor);
     }
 
     public IClientSocket Socket => _socket;

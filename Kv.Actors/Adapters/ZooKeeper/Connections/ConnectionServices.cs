@@ -1,8 +1,8 @@
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Settings;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -13,7 +13,7 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 /// <param name="RandomBytes">Returns unpredictable bytes, for passwords and nonces.</param>
 internal sealed record ConnectionServices(StoreClient Store, ZooKeeperSettings Settings, IConnectionLog Log, Func<int, byte[]> RandomBytes)
 {
-    public Dispatcher Dispatcher { get; } = new(Store.Node.Setup, Settings.MaxWatchBytes);
+    public Dispatcher Dispatcher { get; } = new(Store, Settings.MaxWatchBytes);
 
     public SessionRenewals Renewals { get; } = new(Store);
 
@@ -25,5 +25,5 @@ internal sealed record ConnectionServices(StoreClient Store, ZooKeeperSettings S
     public MonotonicTime Now => MonotonicTime.Now(Store.Clock);
 
     /// <summary>Replicates an entry of the tree. ACLs apply to it, and etcd's roles do not.</summary>
-    public Task<Outcome<TreeResponse>> ProposeAsync(InternalRaftRequest entry) => Store.Node.Setup.Proposer.ProposeForExtensionAsync<TreeResponse>(entry);
+    public Task<Outcome<TreeResponse>> ProposeAsync(InternalRaftRequest entry) => Store.ProposeToModuleAsync<TreeResponse>(entry);
 }

@@ -1,8 +1,8 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Adapters.ZooKeeper.Watches;
 using Kv.Actors.Replication;
-using Kv.Actors.Requests;
 using Kv.Actors.State;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -17,7 +17,7 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 /// </code>
 /// It listens to the store only while there are connections.
 /// </remarks>
-internal sealed class Dispatcher(NodeSetup setup, long maxWatchBytes) : IModuleListener, IThreadPoolWorkItem
+internal sealed class Dispatcher(StoreClient store, long maxWatchBytes) : IModuleListener, IThreadPoolWorkItem
 {
     /// <summary>Limit of the events that wait. Beyond it, all clients must reconnect and set their watches again.</summary>
     private const int MaxQueuedEvents = 2_000_000;
@@ -37,7 +37,6 @@ internal sealed class Dispatcher(NodeSetup setup, long maxWatchBytes) : IModuleL
 
     public WatchTable Watches { get; } = new(maxWatchBytes);
 
-    /// <summary>Returns the open connections.</summary>
     public ClientConnection[] Connections()
     {
         lock (Gate)
@@ -53,8 +52,7 @@ internal sealed class Dispatcher(NodeSetup setup, long maxWatchBytes) : IModuleL
         {
             if (_connections.Add(connection) && _connections.Count == 1)
             {
-                setup.Member.ModuleListeners.Add(this);
-                setup.Member.Audience.Join();
+                store.AddModuleListener(this);
             }
         }
     }
@@ -87,8 +85,7 @@ internal sealed class Dispatcher(NodeSetup setup, long maxWatchBytes) : IModuleL
 
             if (_connections.Remove(connection) && _connections.Count == 0)
             {
-                setup.Member.ModuleListeners.Remove(this);
-                setup.Member.Audience.Leave();
+                store.RemoveModuleListener(this);
                 _tree = null;                                  // an old state would keep compacted history in memory
             }
         }
@@ -97,7 +94,7 @@ internal sealed class Dispatcher(NodeSetup setup, long maxWatchBytes) : IModuleL
     /// <summary>Completes on the thread pool when everything that the store has reported so far, and the given log index, is dispatched.</summary>
     public Task WaitAsync(ulong index = 0)
     {
-        var waiter = setup.Shared.Executor.Promise();
+        var waiter = store.Promise();
         lock (_queueGate)
         {
             _queued.Waiters.Add((index, waiter));
@@ -170,7 +167,7 @@ internal sealed class Dispatcher(NodeSetup setup, long maxWatchBytes) : IModuleL
             _isScheduled = true;
         }
 
-        setup.Shared.Executor.Queue(this);
+        store.Executor.Queue(this);
     }
 
     /// <returns>The log index that is dispatched.</returns>

@@ -1,4 +1,4 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 

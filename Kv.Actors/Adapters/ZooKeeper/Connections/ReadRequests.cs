@@ -1,5 +1,5 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -71,9 +71,13 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
     public ZooError Find(in NodeRead read, out TreeNode? node)
     {
         node = Tree.Find(read.Path);
-        return node is not null
-            ? node.Acl.Allows(Caller, read.Type == OpCode.GetAcl ? Permissions.Read | Permissions.Admin : Permissions.Read) ? ZooError.None : ZooError.NoAuth
-            : read.Type == OpCode.Exists && read.Path.Contains('\0', StringComparison.Ordinal) ? ZooError.BadArguments : ZooError.NoNode;
+        if (node is null)
+        {
+            return read.Type == OpCode.Exists && read.Path.Contains('\0', StringComparison.Ordinal) ? ZooError.BadArguments : ZooError.NoNode;
+        }
+
+        var needed = read.Type == OpCode.GetAcl ? Permissions.Read | Permissions.Admin : Permissions.Read;
+        return node.Acl.Allows(Caller, needed) ? ZooError.None : ZooError.NoAuth;
     }
 
     /// <summary>Writes the body of a reply. After an error, the caller discards what was written.</summary>

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
+using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 

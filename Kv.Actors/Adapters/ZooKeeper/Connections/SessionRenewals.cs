@@ -36,7 +36,7 @@ internal sealed class SessionRenewals(StoreClient store)
         {
             var sent = MonotonicTime.Now(store.Clock);
             var leases = batch.ConvertAll(static connection => new LeaseId(connection.Session!.Id));
-            var outcome = await LeaseBatches.KeepAliveAsync(store.Node.Setup, store.Node.Actors, leases).ConfigureAwait(false);
+            var outcome = await store.RenewLeasesAsync(leases).ConfigureAwait(false);
             if (!outcome.Ok)
             {
                 await store.PauseAsync(_retryPause).ConfigureAwait(false);

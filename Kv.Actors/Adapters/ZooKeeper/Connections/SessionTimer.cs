@@ -10,7 +10,6 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 ///  renewal sent      1/3            1/2                                     timeout
 ///  |─── may send ────|─── holds ────|── closes, if a renewal is overdue ────| may expire
 /// </code></remarks>
-/// <param name="timeout">The session's timeout.</param>
 /// <param name="renewed">A time at or before the start of the lease's TTL; null if none is known.</param>
 internal sealed class SessionTimer(TimeSpan timeout, MonotonicTime? renewed)
 {
@@ -34,7 +33,6 @@ internal sealed class SessionTimer(TimeSpan timeout, MonotonicTime? renewed)
     }
 
     /// <summary>Returns true if the caller must now request a renewal, and keep requesting it until <see cref="OnRenewed"/>.</summary>
-    /// <param name="now">The time.</param>
     /// <param name="isTraffic">Whether the client has just been active.</param>
     public bool BeginRenewal(MonotonicTime now, bool isTraffic)
     {

@@ -1,6 +1,6 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Adapters.ZooKeeper.Watches;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -10,15 +10,32 @@ internal readonly record struct WatchRequests(TreeView Tree, WatchTable Watches,
 {
     /// <summary>Sets the one-time watch of a read if the read will succeed, or if it is an exists of a missing node.</summary>
     /// <returns>False if there is no memory for the watch.</returns>
-    public bool TrySet(in NodeRead read, ZooError outcome) => !(outcome == ZooError.None || (outcome == ZooError.NoNode && read.Type == OpCode.Exists))
-        || Watches.TryAdd(Watcher, read.Path, read.Type is OpCode.Exists or OpCode.GetData ? WatchKinds.Data : WatchKinds.Children);
+    public bool TrySet(in NodeRead read, ZooError outcome)
+    {
+        var awaitsCreation = outcome == ZooError.NoNode && read.Type == OpCode.Exists;
+        var needsWatch = outcome == ZooError.None || awaitsCreation;
+        if (!needsWatch)
+        {
+            return true;
+        }
+
+        var kind = read.Type is OpCode.Exists or OpCode.GetData ? WatchKinds.Data : WatchKinds.Children;
+        return Watches.TryAdd(Watcher, read.Path, kind);
+    }
 
     /// <summary>Handles addWatch.</summary>
     public ZooError Add(JuteReader body)
     {
-        var (path, mode) = (body.ReadString(), body.ReadInt());
-        return mode is not (0 or 1) ? ZooError.Marshalling
-            : Watches.TryAdd(Watcher, path, mode == 0 ? WatchKinds.Persistent : WatchKinds.Recursive) ? ZooError.None : ZooError.QuotaExceeded;
+        var path = body.ReadString();
+        var mode = body.ReadInt();
+        if (mode is not (0 or 1))
+        {
+            return ZooError.Marshalling;
+        }
+
+        var kind = mode == 0 ? WatchKinds.Persistent : WatchKinds.Recursive;
+        var fits = Watches.TryAdd(Watcher, path, kind);
+        return fits ? ZooError.None : ZooError.QuotaExceeded;
     }
 
     /// <summary>Handles checkWatches and removeWatches.</summary>
@@ -48,15 +65,35 @@ internal readonly record struct WatchRequests(TreeView Tree, WatchTable Watches,
     /// <param name="hasPersistent">Whether it is a setWatches2.</param>
     public ZooError Restore(JuteReader body, bool hasPersistent)
     {
-        var (since, data, exists, children) = (body.ReadLong(), body.ReadStrings(), body.ReadStrings(), body.ReadStrings());
-        var (persistent, recursive) = hasPersistent ? (body.ReadStrings(), body.ReadStrings()) : ([], []);
-        var fits = Restore(data, WatchKinds.Data, node => node is null ? EventType.Deleted : node.Mzxid > since ? EventType.DataChanged : null)
+        var since = body.ReadLong();
+        var data = body.ReadStrings();
+        var exists = body.ReadStrings();
+        var children = body.ReadStrings();
+        var persistent = hasPersistent ? body.ReadStrings() : [];
+        var recursive = hasPersistent ? body.ReadStrings() : [];
+
+        // Stops at the first watch for which there is no memory.
+        var fits = Restore(data, WatchKinds.Data, node => MissedDataEvent(node, since))
             && Restore(exists, WatchKinds.Data, static node => node is null ? null : EventType.Created)
-            && Restore(children, WatchKinds.Children, node => node is null ? EventType.Deleted : node.Pzxid > since ? EventType.ChildrenChanged : null)
+            && Restore(children, WatchKinds.Children, node => MissedChildEvent(node, since))
             && Restore(persistent, WatchKinds.Persistent, static _ => null)
             && Restore(recursive, WatchKinds.Recursive, static _ => null);
         return fits ? ZooError.None : ZooError.QuotaExceeded;
     }
+
+    private static EventType? MissedDataEvent(TreeNode? node, long since) => node switch
+    {
+        null => EventType.Deleted,
+        _ when node.Mzxid > since => EventType.DataChanged,
+        _ => null,
+    };
+
+    private static EventType? MissedChildEvent(TreeNode? node, long since) => node switch
+    {
+        null => EventType.Deleted,
+        _ when node.Pzxid > since => EventType.ChildrenChanged,
+        _ => null,
+    };
 
     private bool Restore(List<string> paths, WatchKinds kind, Func<TreeNode?, EventType?> findMissedEvent)
     {
@@ -65,8 +102,11 @@ internal readonly record struct WatchRequests(TreeView Tree, WatchTable Watches,
             if (findMissedEvent(Tree.Find(path)) is { } missed)
             {
                 Watcher.Notify(Notification.Of(missed, path, zxid: -1));
+                continue;
             }
-            else if (!Watches.TryAdd(Watcher, path, kind))
+
+            var fits = Watches.TryAdd(Watcher, path, kind);
+            if (!fits)
             {
                 return false;
             }

@@ -5,7 +5,6 @@ namespace Kv.Actors.Adapters.ZooKeeper.Import;
 /// <summary>Describes a tree before it is imported.</summary>
 /// <param name="Id">A hash of the nodes and the zxid. Imports with the same id write the same nodes, so they can continue each other.</param>
 /// <param name="LastZxid">The highest zxid in the tree.</param>
-/// <param name="Nodes">The number of nodes.</param>
 /// <param name="Bytes">Their encoded size.</param>
 /// <param name="LargestBytes">The encoded size of the largest node.</param>
 /// <param name="LargestPath">The beginning of its path, for errors.</param>

@@ -1,7 +1,7 @@
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Apply;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Import;
 
@@ -20,7 +20,7 @@ internal sealed class TreeImporter(StoreClient store)
     private int MaxNodeBytes => store.Node.Settings.MaxRequestBytes - EnvelopeBytes;
 
     /// <summary>Begins an import, or returns the progress of the one with the same id.</summary>
-    public Task<Result<ImportProgress>> BeginAsync(IStoreCaller caller, ImportPlan plan) => ProposeAsync(caller, view =>
+    public Task<AdapterResult<ImportProgress>> BeginAsync(IStoreCaller caller, ImportPlan plan) => ProposeAsync(caller, view =>
     {
         if (plan.LargestBytes > MaxNodeBytes)
         {
@@ -28,34 +28,48 @@ internal sealed class TreeImporter(StoreClient store)
                 $"the node {plan.LargestPath} is too large: raise --max-request-bytes on all members to at least {(long)plan.LargestBytes + EnvelopeBytes}");
         }
 
-        var (quota, needed) = (store.Node.Settings.QuotaBytes, view.Root.Kv.Stats.SizeBytesWithoutEvents + plan.Bytes + (plan.Nodes * StoredBytesPerNode));
-        return TreeImport.Begin(plan.Id, plan.LastZxid, plan.Nodes, quota > 0 && needed > quota ? needed : 0);
+        var quota = store.Node.Settings.QuotaBytes;
+        var importedBytes = plan.Bytes + (plan.Nodes * StoredBytesPerNode);
+        var needed = view.Root.Kv.Stats.SizeBytesWithoutEvents + importedBytes;
+        var exceedsQuota = quota > 0 && needed > quota;
+        return TreeImport.Begin(plan.Id, plan.LastZxid, plan.Nodes, neededQuota: exceedsQuota ? needed : 0);
     });
 
     /// <summary>Adds a batch, if exactly <paramref name="first"/> nodes have been added.</summary>
-    public Task<Result<ImportProgress>> AddAsync(IStoreCaller caller, long id, long first, byte[] batch) =>
+    public Task<AdapterResult<ImportProgress>> AddAsync(IStoreCaller caller, long id, long first, byte[] batch) =>
         ProposeAsync(caller, _ => TreeImport.Nodes(id, first, batch));
 
     /// <summary>Lets clients connect, if all nodes have been added.</summary>
-    public Task<Result<ImportProgress>> FinishAsync(IStoreCaller caller, long id) => ProposeAsync(caller, _ => TreeImport.Finish(id));
+    public Task<AdapterResult<ImportProgress>> FinishAsync(IStoreCaller caller, long id) => ProposeAsync(caller, _ => TreeImport.Finish(id));
 
     /// <summary>Deletes the nodes of an unfinished import.</summary>
-    public Task<Result<ImportProgress>> AbandonAsync(IStoreCaller caller) => ProposeAsync(caller, static _ => TreeImport.Abandon());
+    public Task<AdapterResult<ImportProgress>> AbandonAsync(IStoreCaller caller) => ProposeAsync(caller, static _ => TreeImport.Abandon());
 
-    private async Task<Result<ImportProgress>> ProposeAsync(IStoreCaller caller, Func<StoreView, Result<InternalRaftRequest>> plan)
+    private async Task<AdapterResult<ImportProgress>> ProposeAsync(IStoreCaller caller, Func<StoreView, AdapterResult<InternalRaftRequest>> plan)
     {
         var view = await store.ReadAsync(caller).ConfigureAwait(false);
-        Result<InternalRaftRequest> step = !view.Ok ? view.Error
-            : !view.Value.Access.IsUnlimited ? StoreError.PermissionDenied
-            : view.Value.Root.DataVersion < DataVersion.HasModules
-                ? new ImportError($"an import needs release {DataVersion.FirstReleaseOf(DataVersion.HasModules)} or later on all members")
-            : plan(view.Value);
+        if (!view.Ok)
+        {
+            return view.Error;
+        }
+
+        if (!view.Value.Access.IsUnlimited)
+        {
+            return StoreError.PermissionDenied;
+        }
+
+        if (view.Value.Root.DataVersion < DataVersion.HasModules)
+        {
+            return new ImportError($"an import needs release {DataVersion.FirstReleaseOf(DataVersion.HasModules)} or later on all members");
+        }
+
+        var step = plan(view.Value);
         if (!step.Ok)
         {
             return step.Error;
         }
 
-        var outcome = await store.ProposeOnceAsync<object>(step.Value, view.Value!.Root.Auth).ConfigureAwait(false);
+        var outcome = await store.ProposeOnceAsync<object>(step.Value, view.Value.Root.Auth).ConfigureAwait(false);
         return outcome.Value switch
         {
             ImportProgress progress => progress with { BatchBytes = Math.Min(MaxBatchBytes, MaxNodeBytes) },

@@ -1,5 +1,5 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Mvcc;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Maintenance;
 

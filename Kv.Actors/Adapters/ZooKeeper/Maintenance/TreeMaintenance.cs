@@ -1,8 +1,6 @@
 using Kv.Actors.Adapters.ZooKeeper.Connections;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Model;
-using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Actors.Protos.Internal;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Maintenance;
 
@@ -14,8 +12,12 @@ internal sealed class TreeMaintenance(ConnectionServices services)
     private const int MaxSweptNodes = 1000, MaxSweptCharacters = 64 * 1024;
 
     // A quarter of a small quota, so that history alone cannot raise the alarm.
-    private readonly HistoryBudget? _history = services.Settings.MaxHistoryBytes == 0 ? null : new HistoryBudget(
-        Math.Min(services.Settings.MaxHistoryBytes, services.Store.Node.Settings.QuotaBytes is > 0 and var quota ? quota / 4 : long.MaxValue));
+    private readonly HistoryBudget? _history = services.Settings.MaxHistoryBytes switch
+    {
+        0 => null,
+        var maxBytes when services.Store.Node.Settings.QuotaBytes is > 0 and var quota => new HistoryBudget(Math.Min(maxBytes, quota / 4)),
+        var maxBytes => new HistoryBudget(maxBytes),
+    };
 
     /// <summary>Compacts the store if the tree's history exceeds its budget.</summary>
     public async Task CompactAsync()
@@ -23,8 +25,7 @@ internal sealed class TreeMaintenance(ConnectionServices services)
         var (node, root) = (services.Store.Node, services.Store.LocalState.Kv);
         if (root.Get(TreeKeys.State) is not null && node.HasCurrentData && _history?.Decide(root, node.Status.Raft.IsLeader) is { } revision)
         {
-            var request = new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision } };
-            await node.Setup.Proposer.ProposeOwnAsync<CompactionResponse>(request).ConfigureAwait(false);
+            await services.Store.CompactAsync(revision).ConfigureAwait(false);
         }
     }
 
@@ -38,7 +39,7 @@ internal sealed class TreeMaintenance(ConnectionServices services)
         }
 
         Queue<string> FindDue() => new(tree.SweptPaths().Where(path => IsDue(tree, path, now)));
-        var due = await services.Store.Node.Setup.Shared.Executor.Run("node sweep", FindDue, services.Store.Stopping).ConfigureAwait(false);
+        var due = await services.Store.Executor.Run("node sweep", FindDue, services.Store.Stopping).ConfigureAwait(false);
         while (due.Count > 0 && (await services.ProposeAsync(TreeEntries.Sweep(now, TakeBatch(due))).ConfigureAwait(false)).Error == KvError.None)
         {
             services.Store.Stopping.ThrowIfCancellationRequested();

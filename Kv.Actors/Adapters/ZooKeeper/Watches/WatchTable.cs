@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Watches;
 

@@ -1,4 +1,4 @@
-namespace Kv.Actors.Adapters.ZooKeeper.Wire;
+namespace Kv.Actors.ZooKeeperTree.Wire;
 
 /// <summary>The first frame of a connection.</summary>
 /// <param name="LastZxid">The newest zxid that the client has seen.</param>

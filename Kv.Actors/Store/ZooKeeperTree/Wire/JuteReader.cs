@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Wire;
+namespace Kv.Actors.ZooKeeperTree.Wire;
 
 /// <summary>Reads Jute, ZooKeeper's encoding: big-endian numbers, and bytes, strings and lists that begin with a count, where -1 is null.</summary>
 /// <remarks>Every method throws <see cref="InvalidDataException"/> if the input is too short. No count is trusted for an allocation.</remarks>

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace Kv.Actors.Adapters.ZooKeeper.Wire;
+namespace Kv.Actors.ZooKeeperTree.Wire;
 
 /// <summary>Writes the encoding that <see cref="JuteReader"/> reads into a growing buffer.</summary>
 /// <param name="capacity">The initial size of the buffer.</param>

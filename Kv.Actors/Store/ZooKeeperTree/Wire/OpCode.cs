@@ -1,4 +1,4 @@
-namespace Kv.Actors.Adapters.ZooKeeper.Wire;
+namespace Kv.Actors.ZooKeeperTree.Wire;
 
 /// <summary>The type of a request, as on the wire.</summary>
 internal enum OpCode

@@ -1,4 +1,4 @@
-namespace Kv.Actors.Adapters.ZooKeeper.Wire;
+namespace Kv.Actors.ZooKeeperTree.Wire;
 
 /// <summary>The error code of a reply, as on the wire.</summary>
 internal enum ZooError

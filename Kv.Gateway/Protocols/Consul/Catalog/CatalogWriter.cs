@@ -9,7 +9,6 @@ namespace Kv.Gateway.Consul.Catalog;
 /// <param name="catalog">The caller's catalog, which decides whether the credentials in a check's definition are shown; null hides them.</param>
 internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter, ServiceCatalog? catalog = null)
 {
-    /// <summary>Writes a list.</summary>
     public void Array<T>(IEnumerable<T> items, Action<CatalogWriter, T> write)
     {
         json.WriteStartArray();

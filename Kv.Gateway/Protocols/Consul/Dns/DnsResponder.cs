@@ -17,6 +17,16 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
     /// <summary>The limit of CNAME records in a chain, which ends loops.</summary>
     private const int MaxAliases = 4;
 
+    /// <summary>The class IN, which is the only one that is served.</summary>
+    private const ushort InternetClass = 1;
+
+    /// <summary>The two fields that follow the name in a question.</summary>
+    private const int TypeAndClassBytes = 4;
+
+    private const int MaxNameServers = 3;
+
+    private const int IPv4Bytes = 4;
+
     private readonly ZoneNames _names = new(names, zone, datacenter);
     private readonly byte[] _zone = DnsWriter.Encode(zone) ?? throw new InvalidDataException($"\"{zone}\" is no DNS name");
     private long _asked = clock.GetTimestamp();
@@ -45,13 +55,14 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
         }
 
         var name = query.Name.ToLowerInvariant();
-        if (query is { Class: 1, Type: DnsType.Ptr } && ZoneNames.ReverseAddress(name) is { } address && names.IsReadable && names.NameAt(address) is { } found)
+        var isReverseLookup = query is { Class: InternetClass, Type: DnsType.Ptr };
+        if (isReverseLookup && FindNameOfAddress(name) is { } found)
         {
             writer.Name(DnsSection.Answer, DnsType.Ptr, DnsWriter.Question, found);
             return writer.Finish(DnsResult.Success, isAuthoritative: true, isForwarding);
         }
 
-        if (query.Class != 1 || !_names.Contains(name))
+        if (query.Class != InternetClass || !_names.Contains(name))
         {
             return isForwarding ? Forward : writer.Finish(DnsResult.Refused, isAuthoritative: false, canRecurse: false);
         }
@@ -63,7 +74,9 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
 
         if (query.Type is DnsType.Soa or DnsType.Ns)
         {
-            WriteZone(ref writer, query.Type, query.End - 4 - _zone.Length);        // the zone's name ends the question's
+            var nameEnd = query.End - TypeAndClassBytes;
+            var zoneOffset = nameEnd - _zone.Length;           // the queried name ends with the zone's name
+            WriteZone(ref writer, query.Type, zoneOffset);
             return writer.Finish(DnsResult.Success, isAuthoritative: true, isForwarding);
         }
 
@@ -77,9 +90,12 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
             external = WriteAddresses(ref writer, query.Type, instances, node);
         }
 
-        foreach (var text in query.Type is DnsType.Txt or DnsType.Any ? node?.Texts ?? [] : [])
+        if (query.Type is DnsType.Txt or DnsType.Any && node?.Texts is { } texts)
         {
-            writer.Text(DnsSection.Answer, DnsWriter.Question, text);
+            foreach (var text in texts)
+            {
+                writer.Text(DnsSection.Answer, DnsWriter.Question, text);
+            }
         }
 
         if (writer.Answers == 0 && !writer.IsTruncated)
@@ -87,7 +103,8 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
             writer.Soa(DnsSection.Authority, _zone, Serial);
         }
 
-        return writer.Finish(instances.Count > 0 || node is not null ? DnsResult.Success : DnsResult.NoSuchName, isAuthoritative: true, isForwarding);
+        var exists = instances.Count > 0 || node is not null;
+        return writer.Finish(exists ? DnsResult.Success : DnsResult.NoSuchName, isAuthoritative: true, isForwarding);
     }
 
     /// <summary>Writes a failure response to a packet.</summary>
@@ -99,11 +116,28 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
 
     private uint Serial => (uint)clock.GetUtcNow().ToUnixTimeSeconds();
 
+    /// <summary>Resolves a name such as <c>1.0.0.10.in-addr.arpa</c>; null if its address is not known.</summary>
+    private byte[]? FindNameOfAddress(string reverseName)
+    {
+        if (ZoneNames.ReverseAddress(reverseName) is not { } address || !names.IsReadable)
+        {
+            return null;
+        }
+
+        return names.NameAt(address);
+    }
+
     /// <summary>Writes the addresses of instances or of a node. If there is only a host name, it writes a CNAME and follows it within the zone.</summary>
     /// <returns>The offset of a name outside the zone whose addresses were asked for; 0 for none.</returns>
     private int WriteAddresses(ref DnsWriter writer, DnsType type, IReadOnlyList<DnsInstance> instances, DnsNode? node)
     {
-        for (var (owner, aliases) = (DnsWriter.Question, 0); type is DnsType.A or DnsType.Aaaa or DnsType.Any or DnsType.Cname; aliases++)
+        if (type is not (DnsType.A or DnsType.Aaaa or DnsType.Any or DnsType.Cname))
+        {
+            return 0;
+        }
+
+        var owner = DnsWriter.Question;
+        for (var aliases = 0; ; aliases++)
         {
             var (addresses, host) = Select(type, instances, node);
             foreach (var address in addresses)
@@ -116,7 +150,7 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
 
             if (addresses.Count > 0 || host is null || aliases == MaxAliases)
             {
-                break;
+                return 0;
             }
 
             owner = writer.Name(DnsSection.Answer, DnsType.Cname, owner, host);
@@ -128,14 +162,13 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
 
             (instances, node) = _names.Find(name);
         }
-
-        return 0;
     }
 
     /// <summary>Returns the distinct addresses of a type in random order, and one host name, because a name has one alias at most.</summary>
     private (List<byte[]> Addresses, byte[]? Host) Select(DnsType type, IReadOnlyList<DnsInstance> instances, DnsNode? node)
     {
-        var (addresses, host) = (new List<byte[]>(instances.Count), node?.HostName);
+        var addresses = new List<byte[]>(instances.Count);
+        var host = node?.HostName;
         var seen = new HashSet<ReadOnlyMemory<byte>>(instances.Count, ByteComparer.Instance);
         Add(node?.Address, node?.SecondAddress);
         foreach (var at in Shuffled(instances.Count))
@@ -159,10 +192,17 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
     /// <summary>Returns an address of a host name in the zone, for the additional section; null if there is none.</summary>
     private byte[]? FindAddress(byte[]? host)
     {
-        for (var aliases = 0; aliases < MaxAliases && host is not null && ZoneNames.Decode(host) is var name && _names.Contains(name); aliases++)
+        for (var aliases = 0; aliases < MaxAliases && host is not null; aliases++)
         {
+            var name = ZoneNames.Decode(host);
+            if (!_names.Contains(name))
+            {
+                return null;
+            }
+
             var (instances, node) = _names.Find(name);
-            if ((node?.Address ?? instances.FirstOrDefault(static instance => instance.Address is not null)?.Address) is { } address)
+            var address = node?.Address ?? instances.FirstOrDefault(static instance => instance.Address is not null)?.Address;
+            if (address is not null)
             {
                 return address;
             }
@@ -204,7 +244,7 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
         }
     }
 
-    /// <summary>Writes up to three name servers of the zone, and the SOA record for a SOA query.</summary>
+    /// <summary>Writes up to <see cref="MaxNameServers"/> name servers of the zone, and the SOA record for a SOA query.</summary>
     /// <param name="writer">The response.</param>
     /// <param name="type">SOA or NS.</param>
     /// <param name="owner">The offset of the zone's name in the response.</param>
@@ -217,7 +257,7 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
 
         var servers = names.Servers();
         var written = new List<(int At, byte[] Address)>();
-        foreach (var at in Shuffled(servers.Count).Take(3))
+        foreach (var at in Shuffled(servers.Count).Take(MaxNameServers))
         {
             var name = writer.Name(type == DnsType.Soa ? DnsSection.Authority : DnsSection.Answer, DnsType.Ns, owner, servers[at].Name);
             if (name > 0 && servers[at].Address is { } address)
@@ -232,7 +272,7 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
         }
     }
 
-    private static bool IsWanted(DnsType type, byte[] address) => type == DnsType.Any || type == (address.Length == 4 ? DnsType.A : DnsType.Aaaa);
+    private static bool IsWanted(DnsType type, byte[] address) => type == DnsType.Any || type == (address.Length == IPv4Bytes ? DnsType.A : DnsType.Aaaa);
 
     /// <summary>Returns the numbers below a count in random order, so that clients spread over the instances.</summary>
     private int[] Shuffled(int count)

@@ -30,7 +30,6 @@ internal ref struct DnsWriter
     /// <summary>Whether a record was left out.</summary>
     public bool IsTruncated { get; private set; }
 
-    /// <summary>Number of answers.</summary>
     public int Answers { get; private set; }
 
     /// <summary>Number of records in the authority section.</summary>
@@ -40,7 +39,6 @@ internal ref struct DnsWriter
     public int Additional { get; private set; }
 
     /// <summary>Counts the record that was just written, or removes it if it does not fit.</summary>
-    /// <param name="section">The record's section.</param>
     /// <param name="start">The record's offset.</param>
     /// <param name="later">The bytes to reserve for its additional record.</param>
     private bool End(DnsSection section, int start, int later = 0)
@@ -69,7 +67,6 @@ internal ref struct DnsWriter
     }
 
     /// <summary>Writes an A or AAAA record, using the space that <see cref="Srv"/> reserved for it.</summary>
-    /// <param name="section">The record's section.</param>
     /// <param name="owner">The offset of the record's name in the response.</param>
     /// <param name="address">4 or 16 bytes.</param>
     public bool Address(DnsSection section, int owner, ReadOnlySpan<byte> address)
@@ -91,8 +88,6 @@ internal ref struct DnsWriter
     }
 
     /// <summary>Writes an SRV record, and reserves space for its address record.</summary>
-    /// <param name="port">The instance's port.</param>
-    /// <param name="weight">The instance's weight.</param>
     /// <param name="target">The host name, which must not be compressed (RFC 2782).</param>
     /// <param name="address">The address for the additional section; empty for none.</param>
     /// <returns>The offset of the target in the response; 0 if the record did not fit.</returns>

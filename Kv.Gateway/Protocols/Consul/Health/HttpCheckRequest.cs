@@ -6,7 +6,6 @@ using Kv.Gateway.Consul.Catalog;
 namespace Kv.Gateway.Consul.Health;
 
 /// <summary>One request of an HTTP check. It follows the rules of Go's HTTP client for headers and redirects, and performs no I/O.</summary>
-/// <param name="Check">The check.</param>
 /// <param name="Url">The URL of this request.</param>
 /// <param name="Method">The method of this request.</param>
 internal sealed record HttpCheckRequest(CheckDefinition Check, CheckUrl Url, string Method)

@@ -7,7 +7,7 @@ internal static class AdapterResults
 {
     /// <summary>Returns the value of a result.</summary>
     /// <exception cref="ConsulRefusal">The result is an error.</exception>
-    public static T OrRefuse<T>(this Result<T> result)
+    public static T OrRefuse<T>(this AdapterResult<T> result)
         where T : notnull => result.Ok ? result.Value : throw ConsulRefusal.Of(result.Error);
 
     /// <summary>Waits for an operation, and returns the given response if the operation succeeds.</summary>

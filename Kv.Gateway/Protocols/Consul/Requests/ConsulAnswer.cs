@@ -38,7 +38,6 @@ internal sealed record ConsulAnswer
     /// <summary>The JSON text <c>false</c>.</summary>
     public static ConsulAnswer False { get; } = new(StatusCodes.Status200OK) { ContentType = Json8, Body = "false"u8.ToArray() };
 
-    /// <summary>The HTTP status.</summary>
     public int Status { get; init; }
 
     /// <summary>The content type; null if there is no body.</summary>
@@ -60,7 +59,6 @@ internal sealed record ConsulAnswer
     /// <summary>Whether to send the leader headers without an index, as for a read-only transaction.</summary>
     public bool HasLeaderOnly { get; init; }
 
-    /// <summary>A JSON response.</summary>
     public static ConsulAnswer Json(Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => new(status, write);
 
     /// <summary>A JSON response that the parameter <c>filter</c> applies to: an array, or an object whose values are the items.</summary>
@@ -68,7 +66,6 @@ internal sealed record ConsulAnswer
     /// <param name="field">The field of the response that has the items; empty for the response itself.</param>
     public static ConsulAnswer Filtered(Action<Utf8JsonWriter> write, string field = "") => new(StatusCodes.Status200OK, write, field);
 
-    /// <summary>A plain-text response.</summary>
     public static ConsulAnswer Text(int status, string text) => new(status) { ContentType = TextResponses.Text, Body = Encoding.UTF8.GetBytes(text) };
 
     /// <summary>A raw value. It is sent as plain text with <c>nosniff</c>, so browsers do not execute it.</summary>

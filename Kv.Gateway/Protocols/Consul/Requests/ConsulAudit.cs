@@ -14,7 +14,6 @@ internal static class ConsulAudit
 
     private static readonly string[] _servicePrefixes = [CatalogKeys.Services, CatalogKeys.StatesOf(CatalogKeys.Services)];
 
-    /// <summary>The rules of Consul's API.</summary>
     public static AuditRules Rules { get; } = new(ChangesByGet, ServiceOf);
 
     /// <summary>Notes the service that the running request registers, so that the line names it even if the request is refused.</summary>
@@ -26,10 +25,10 @@ internal static class ConsulAudit
             .Where(static target => target.Name.Length > 0)];
 
     /// <summary>Notes the keys that the running transaction would write.</summary>
-    public static void Writes(IEnumerable<KvOperation?> operations) => AuditScope.Current?.Targets =
+    public static void Writes(IEnumerable<ConsulOperation?> operations) => AuditScope.Current?.Targets =
     [
-        .. operations.OfType<KvOperation>().Where(static operation => operation.IsWrite).Select(static operation =>
-            (operation.Verb == KvOperation.DeleteTree ? "prefix" : "key", CatalogKeys.Text(ConsulKeys.In(ConsulKeys.Kv, operation.Key)))),
+        .. operations.OfType<ConsulOperation>().Where(static operation => operation.IsWrite).Select(static operation =>
+            (operation.Verb == ConsulOperation.DeleteTree ? "prefix" : "key", CatalogKeys.Text(ConsulKeys.In(ConsulKeys.Kv, operation.Key)))),
     ];
 
     /// <summary>Notes that the running request has only renewed a session.</summary>

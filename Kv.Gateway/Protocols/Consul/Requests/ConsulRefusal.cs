@@ -6,25 +6,20 @@ using Kv.Gateway.Grpc;
 namespace Kv.Gateway.Consul.Requests;
 
 /// <summary>Ends a request with an error response that has Consul's status and text.</summary>
-/// <param name="status">The HTTP status.</param>
 /// <param name="text">The body, in plain text.</param>
 internal sealed class ConsulRefusal(int status, string text) : Exception(text)
 {
     private const string Denied = "Permission denied", UnknownToken = "ACL not found", NoLeader = "No cluster leader", TooMany = "rate limit exceeded";
 
-    /// <summary>The HTTP status.</summary>
     public int Status => status;
 
-    /// <summary>The error response.</summary>
     public ConsulAnswer Answer => ConsulAnswer.Text(status, Message);
 
-    /// <summary>400.</summary>
     public static ConsulRefusal BadRequest(string text) => new(StatusCodes.Status400BadRequest, text);
 
     /// <summary>500, which Consul returns for most client errors.</summary>
     public static ConsulRefusal Error(string text) => new(StatusCodes.Status500InternalServerError, text);
 
-    /// <summary>413.</summary>
     public static ConsulRefusal TooLarge(string text) => new(StatusCodes.Status413RequestEntityTooLarge, text);
 
     /// <summary>403: the user lacks a permission, or the request has no user.</summary>

@@ -37,7 +37,6 @@ internal sealed class ConsulRequest
     /// <summary>The reason to refuse the request if a shared parameter is invalid; otherwise null.</summary>
     public string? ParameterError { get; }
 
-    /// <summary>The request.</summary>
     public HttpContext Http { get; }
 
     /// <summary>GET, PUT, POST or DELETE.</summary>

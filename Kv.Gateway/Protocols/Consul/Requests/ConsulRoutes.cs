@@ -1,6 +1,5 @@
 namespace Kv.Gateway.Consul.Requests;
 
-/// <summary>Answers a request.</summary>
 internal delegate Task<ConsulAnswer> ConsulHandler(ConsulRequest request);
 
 /// <summary>A route of the API.</summary>
@@ -14,7 +13,6 @@ internal sealed class ConsulRoutes
 {
     private readonly Dictionary<string, ConsulRoute> _routes = new(StringComparer.Ordinal);
 
-    /// <summary>All routes.</summary>
     public IReadOnlyCollection<ConsulRoute> All => _routes.Values;
 
     /// <summary>Adds a route.</summary>

@@ -31,10 +31,8 @@ internal sealed class ConsulStore
     /// <summary>Consul's rules.</summary>
     public ConsulAdapter Adapter { get; }
 
-    /// <summary>The member.</summary>
     public KvNode Node => _client.Node;
 
-    /// <summary>The settings of Consul's API.</summary>
     public ConsulSettings Settings => Node.Settings.Consul;
 
     /// <summary>The clock for all waits and timestamps.</summary>

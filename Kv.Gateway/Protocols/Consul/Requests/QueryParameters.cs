@@ -78,7 +78,6 @@ internal static class QueryParameters
     /// <summary>Refuses every namespace or partition except the default, as the free edition of Consul does.</summary>
     /// <param name="place">The kind of input, for the error text.</param>
     /// <param name="name">The name of the input.</param>
-    /// <param name="value">Its value.</param>
     /// <param name="feature"><c>Namespaces</c> or <c>Partitions</c>.</param>
     public static void CheckDefault(string place, string name, string value, string feature)
     {

@@ -24,7 +24,6 @@ internal sealed class Contender(ByteString name, long lease)
     /// <summary>The key: the place in the queue.</summary>
     public ByteString Key { get; } = ByteString.CopyFrom([.. name.Span, (byte)'/', .. System.Text.Encoding.ASCII.GetBytes(Hex(lease))]);
 
-    /// <summary>The lease.</summary>
     public long Lease => lease;
 
     /// <summary>Revision at which the key was created; 0 before <see cref="Entered"/>. A later owner always has a higher revision.</summary>

@@ -63,7 +63,6 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
 
     /// <summary>Records the calls to one method.</summary>
     /// <param name="monitor">State shared by all methods.</param>
-    /// <param name="path">The method's path.</param>
     /// <param name="method">The method; null for one that is not served.</param>
     private sealed class Observer(CallMonitor monitor, string path, IMethod? method) : ICallObserver
     {

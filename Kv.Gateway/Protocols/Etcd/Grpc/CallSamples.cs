@@ -7,14 +7,12 @@ namespace Kv.Gateway.Grpc;
 /// <param name="Client">Its address, with the port while it has few connections.</param>
 /// <param name="User">Its user; null when that is not known.</param>
 /// <param name="Agent">The user agent; empty when the requests have none.</param>
-/// <param name="Connections">Number of connections.</param>
 /// <param name="Calls">All calls.</param>
 /// <param name="Writes">Puts, deletes and transactions.</param>
 /// <param name="Reads">Ranges.</param>
 internal sealed record ClientCalls(string Client, string? User, string Agent, int Connections, double Calls, double Writes, double Reads);
 
 /// <summary>Calls of one method in the last minute.</summary>
-/// <param name="Calls">Number of calls.</param>
 /// <param name="Times">Calls by duration: see <see cref="CallSamples.Quantile"/>. Empty for streams.</param>
 internal sealed record MethodCalls(string Path, double Calls, double[] Times);
 

@@ -19,7 +19,6 @@ internal static class CallSpan
     /// <returns>Null when there is no listener or the call is not sampled.</returns>
     public static Activity? Start(string path, ICallClient client) => _source.HasListeners() ? StartSpan(path, client) : null;
 
-    /// <summary>Ends a span.</summary>
     public static void Stop(Activity span, StatusCode code)
     {
         span.SetTag("rpc.grpc.status_code", (int)code);

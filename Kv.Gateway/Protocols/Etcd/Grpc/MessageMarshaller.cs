@@ -10,7 +10,6 @@ namespace Kv.Gateway.Grpc;
 internal static class MessageMarshaller
 {
     /// <summary>Creates the marshaller of a message type.</summary>
-    /// <param name="parser">The type's parser.</param>
     /// <param name="check">Throws an <see cref="RpcException"/> for bytes that must not be parsed; null accepts all.</param>
     public static Marshaller<T> Of<T>(MessageParser<T> parser, Action<ReadOnlyMemory<byte>>? check = null)
         where T : class, IMessage<T>

@@ -34,7 +34,6 @@ internal sealed class JsonGateway
     /// <param name="access">The CORS and host checks.</param>
     /// <param name="hasUsers">Whether auth is enabled.</param>
     /// <param name="services">Returns the descriptors of all services. Called on the first request, to keep start-up fast.</param>
-    /// <param name="limits">Limits of requests.</param>
     /// <param name="logs">For WebSockets.</param>
     /// <param name="takesCertificates">Whether a client's certificate identifies the user, as in a gRPC call. In etcd it does not.</param>
     public JsonGateway(

@@ -27,7 +27,6 @@ internal static class JsonMessageReader
 
     /// <summary>Reads one message.</summary>
     /// <param name="json">Exactly one JSON value.</param>
-    /// <param name="type">The message type.</param>
     /// <param name="maxMessages">Maximum number of nested messages. An empty message is two bytes of JSON but takes a hundred times that in memory.</param>
     /// <exception cref="RpcException">INVALID_ARGUMENT, with field, line and column.</exception>
     public static IMessage Read(ReadOnlySpan<byte> json, MessageDescriptor type, int maxMessages)

@@ -13,8 +13,6 @@ namespace Kv.Gateway.Json;
 /// <remarks>
 /// An object that is not a valid message fails the read with INVALID_ARGUMENT, which becomes the call's status. Earlier objects have already been served.
 /// </remarks>
-/// <param name="body">The request body.</param>
-/// <param name="type">The message type.</param>
 /// <param name="isStream">Whether the body has any number of objects. Otherwise only the first is read, and an empty body is an empty message.</param>
 /// <param name="limits">Limits of an object.</param>
 /// <param name="memory">Accounts for a partly received object, and for a message until the next is requested.</param>

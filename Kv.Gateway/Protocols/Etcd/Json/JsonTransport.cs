@@ -7,7 +7,6 @@ using Kv.Gateway.Http2.Calls;
 namespace Kv.Gateway.Json;
 
 /// <summary>Connects a gRPC call to its JSON API request, and buffers the call's messages until they are converted.</summary>
-/// <param name="headers">The call's headers.</param>
 /// <param name="memory">Accounts for a unary response, which is buffered whole. A large response is refused while memory is short.</param>
 internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers, ClientMemory memory)
     : HttpCallClient(http, headers), ICallTransport, IDisposable

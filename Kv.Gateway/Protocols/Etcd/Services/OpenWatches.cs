@@ -17,7 +17,6 @@ internal sealed class OpenWatches
     /// <summary>Adds a stream until it ends.</summary>
     public void Add(WatchStream stream, ServerCallContext call) => _open[stream] = call;
 
-    /// <summary>Removes a stream.</summary>
     public void Remove(WatchStream stream) => _open.TryRemove(stream, out _);
 
     /// <summary>Returns the streams whose clients are furthest behind. Only the streams with the most queued events are queried.</summary>

@@ -2,10 +2,10 @@ using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Adapters.ZooKeeper.Import;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Model;
+using Kv.Actors.ZooKeeperTree;
 using Kv.Gateway.Audit;
-using Kv.Gateway.Commands;
+using Kv.Gateway.CommandEndpoints;
 using Kv.Gateway.Grpc;
 
 namespace Kv.Gateway.ZooKeeper.Import;
@@ -53,9 +53,14 @@ internal sealed class ImportProtocol(ProtocolContext context) : IProtocol
         {
             var caller = new CommandCaller(new HttpCredentials(http), context, http.RequestAborted);
             var progress = await RunAsync(http, caller).ConfigureAwait(false);
-            await (progress.Ok
-                ? CommandHttp.SendLineAsync(http, JsonSerializer.SerializeToUtf8Bytes(progress.Value, ImportWire.Default.ImportProgress))
-                : RefuseAsync(http, StatusOf(progress.Error), caller.User)).ConfigureAwait(false);
+            if (!progress.Ok)
+            {
+                await RefuseAsync(http, StatusOf(progress.Error), caller.User).ConfigureAwait(false);
+                return;
+            }
+
+            var line = JsonSerializer.SerializeToUtf8Bytes(progress.Value, ImportWire.Default.ImportProgress);
+            await CommandHttp.SendLineAsync(http, line).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is OperationCanceledException or IOException && http.RequestAborted.IsCancellationRequested)
         {
@@ -76,14 +81,17 @@ internal sealed class ImportProtocol(ProtocolContext context) : IProtocol
             return CommandHttp.RefuseAsync(http, status);
         };
         var isDenied = status.StatusCode is StatusCode.PermissionDenied or StatusCode.Unauthenticated;
-        return (isDenied && AuditScope.Current is null ? context.Audited(refuse) : refuse)(http);
+        var needsAuditLine = isDenied && AuditScope.Current is null;
+        var handler = needsAuditLine ? context.Audited(refuse) : refuse;
+        return handler(http);
     }
 
-    private async Task<Result<ImportProgress>> RunAsync(HttpContext http, IStoreCaller caller)
+    private async Task<AdapterResult<ImportProgress>> RunAsync(HttpContext http, IStoreCaller caller)
     {
         // Base64 needs four bytes for three.
         var maxBytes = (2L * context.Node().Settings.MaxRequestBytes) + EnvelopeBytes;
-        if (await CommandHttp.ReadBodyAsync(http, maxBytes).ConfigureAwait(false) is not { } body)
+        var received = await CommandHttp.ReadBodyAsync(http, maxBytes).ConfigureAwait(false);
+        if (received is not { } body)
         {
             return new ImportError("the batch exceeds this member's --max-request-bytes");
         }

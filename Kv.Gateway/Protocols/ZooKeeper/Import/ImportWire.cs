@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 using Kv.Actors.Adapters.ZooKeeper.Import;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Gateway.ZooKeeper.Import;
 
@@ -18,7 +18,6 @@ namespace Kv.Gateway.ZooKeeper.Import;
 [JsonSerializable(typeof(ImportProgress))]
 internal sealed partial class ImportWire : JsonSerializerContext
 {
-    /// <summary>The paths.</summary>
     public const string Begin = "/v3/zookeeper-import/begin", Nodes = "/v3/zookeeper-import/nodes", Finish = "/v3/zookeeper-import/finish",
         Abandon = "/v3/zookeeper-import/abandon";
 }

@@ -51,7 +51,7 @@ public abstract class ConsulActorTest : PatientTestKit
 
     private protected async Task<bool> AcquireAsync(string key, Session session)
     {
-        var operation = new KvOperation(KvOperation.Lock, Encoding.UTF8.GetBytes(key), Session: session.Id);
+        var operation = new ConsulOperation(ConsulOperation.Lock, Encoding.UTF8.GetBytes(key), Session: session.Id);
         return (await Consul.Keys.WriteAsync(Store.Member, KvRequest.Of(operation))).Value!.Succeeded;
     }
 }

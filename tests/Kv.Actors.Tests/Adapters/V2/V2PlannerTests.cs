@@ -51,7 +51,7 @@ public sealed class V2PlannerTests
 
     private static V2Request Set(string path) => new(V2Operation.Set, path) { Value = "v" };
 
-    private Result<V2Plan> Plan(V2Request request) => new V2Planner(Tree, request).PlanChange(DateTimeOffset.UnixEpoch, LeaseId.None);
+    private AdapterResult<V2Plan> Plan(V2Request request) => new V2Planner(Tree, request).PlanChange(DateTimeOffset.UnixEpoch, LeaseId.None);
 
     private bool Apply(TxnRequest txn) => _applier.Apply(txn).Value!.Succeeded;
 

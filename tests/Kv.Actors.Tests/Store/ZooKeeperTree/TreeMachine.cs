@@ -1,11 +1,11 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
 using Xunit;
 
-namespace Kv.Actors.Tests.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.Tests.ZooKeeperTree;
 
 /// <summary>A state machine at the newest data version, and the requests of a ZooKeeper client.</summary>
 internal sealed class TreeMachine

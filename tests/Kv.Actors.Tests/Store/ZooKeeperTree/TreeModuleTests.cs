@@ -1,13 +1,13 @@
 using Google.Protobuf;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
-using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.ZooKeeperTree;
+using Kv.Actors.ZooKeeperTree.Wire;
 using Xunit;
-using static Kv.Actors.Tests.Adapters.ZooKeeper.Tree.TreeMachine;
+using static Kv.Actors.Tests.ZooKeeperTree.TreeMachine;
 
-namespace Kv.Actors.Tests.Adapters.ZooKeeper.Tree;
+namespace Kv.Actors.Tests.ZooKeeperTree;
 
 /// <summary>The tree in the state machine. <c>ZooKeeperComparisonTests</c> compares the replies with those of ZooKeeper.</summary>
 public sealed class TreeModuleTests

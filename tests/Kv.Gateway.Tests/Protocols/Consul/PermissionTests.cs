@@ -233,7 +233,7 @@ public sealed class PermissionTests(TeamsHost host) : IClassFixture<TeamsHost>
             host.State.Auth.FindAccess("a", out var access);
             return () =>
             {
-                var txn = new Actors.Adapters.Consul.Keys.KvTxn(new Actors.Adapters.Shared.StoreView(host.State, access));
+                var txn = new Actors.Adapters.Consul.Keys.ConsulTxn(new Actors.Adapters.Shared.StoreView(host.State, access));
                 Assert.Contains(txn.List([]), static entry => entry.Meta.Flags == 7);
             };
         }

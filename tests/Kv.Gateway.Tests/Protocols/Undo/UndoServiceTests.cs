@@ -1,12 +1,12 @@
 using System.Text;
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Adapters.Undo;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
+using Kv.Actors.Undo;
 using Kv.Gateway.Tests.Services;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
@@ -148,7 +148,7 @@ public sealed class UndoServiceTests(UndoServiceTests.SmallLimits node) : IClass
         Assert.Equal(UndoService.MaxRunning, (await Task.WhenAll(running)).Count(static preview => preview is { Ok: true, Value.IsFromBackup: true }));
     }
 
-    private Task<Result<UndoPreview>> PreviewAsync(string to) => Service.PreviewAsync(_caller, Scope, to, new UndoTally(0));
+    private Task<AdapterResult<UndoPreview>> PreviewAsync(string to) => Service.PreviewAsync(_caller, Scope, to, new UndoTally(0));
 
     private async Task<UndoPlan> PlanAsync(long to) => (await PreviewAsync($"{to}")).Value!.Plan;
 

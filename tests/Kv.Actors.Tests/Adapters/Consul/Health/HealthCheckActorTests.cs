@@ -31,7 +31,7 @@ public sealed class HealthCheckActorTests : ConsulActorTest
         Assert.True(await AcquireAsync("k", dependent));
 
         await AnswerAsync(CheckDefinition.Critical);
-        await UntilAsync(() => Published == 0 && KvEntry.Find(State, "k"u8)!.Meta.Session.Length == 0);
+        await UntilAsync(() => Published == 0 && ConsulEntry.Find(State, "k"u8)!.Meta.Session.Length == 0);
         Assert.Equal(independent.Id, Assert.Single(Session.List(State)).Id);
     }
 

@@ -15,11 +15,11 @@ public sealed class LockCleanupActorTests : ConsulActorTest
         await StartActorAsync();
         var session = await CreateSessionAsync(TimeSpan.FromMinutes(1));
         Assert.True(await AcquireAsync("k", session));
-        var locked = KvEntry.Find(State, "k"u8)!.ModifyIndex;
+        var locked = ConsulEntry.Find(State, "k"u8)!.ModifyIndex;
 
         Assert.Null(await Store.RevokeLeaseAsync(session.Lease));
         await UntilAsync(AreAllReleased);
-        Assert.True(KvEntry.Find(State, "k"u8)!.ModifyIndex > locked);
+        Assert.True(ConsulEntry.Find(State, "k"u8)!.ModifyIndex > locked);
         Assert.NotNull(State.Get(ConsulKeys.In(ConsulKeys.Delay, "k")));
         Assert.False(await AcquireAsync("k", await CreateSessionAsync()));
     }
@@ -56,7 +56,7 @@ public sealed class LockCleanupActorTests : ConsulActorTest
         await ExpectTerminatedAsync(actor, cancellationToken: TestContext.Current.CancellationToken);
     }
 
-    private bool AreAllReleased() => KvEntry.List(State, []).TrueForAll(static entry => entry.Meta.Session.Length == 0);
+    private bool AreAllReleased() => ConsulEntry.List(State, []).TrueForAll(static entry => entry.Meta.Session.Length == 0);
 
     private async Task<IActorRef> StartActorAsync(int maxQueuedKeys = 100)
     {

@@ -1,5 +1,5 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Adapters.ZooKeeper.Watches;
+using Kv.Actors.ZooKeeperTree;
 using Xunit;
 
 namespace Kv.Actors.Tests.Adapters.ZooKeeper.Watches;

@@ -1,0 +1,35 @@
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.Replication;
+using Kv.Actors.Requests;
+
+namespace Kv.Actors.Node;
+
+/// <content>The calls that protocol adapters need beside those of etcd's API. They make them through their store client.</content>
+public sealed partial class KvNode
+{
+    /// <summary>Replicates an entry for a module of the state machine. Alarms, quota and load limits apply as for a client; etcd's roles do not.</summary>
+    internal Task<Outcome<TResponse>> ProposeToModuleAsync<TResponse>(InternalRaftRequest entry)
+        where TResponse : class => _setup.Proposer.ProposeWithoutPermissionsAsync<TResponse>(entry);
+
+    /// <summary>Replicates a request of the member itself, which needs no permissions.</summary>
+    internal Task<Outcome<TResponse>> ProposeOwnAsync<TResponse>(InternalRaftRequest request)
+        where TResponse : class => _setup.Proposer.ProposeOwnAsync<TResponse>(request);
+
+    /// <summary>Renews leases with one call to the leader, and returns those that have ended.</summary>
+    internal Task<Outcome<List<LeaseId>>> RenewLeasesAsync(IReadOnlyList<LeaseId> leases) => LeaseBatches.KeepAliveAsync(_setup, Actors, leases);
+
+    /// <summary>Reports the events of the state machine's modules to a listener, from the next batch on.</summary>
+    internal void AddModuleListener(IModuleListener listener)
+    {
+        _setup.Member.ModuleListeners.Add(listener);
+        _setup.Member.Audience.Join();
+    }
+
+    /// <summary>Undoes <see cref="AddModuleListener"/>.</summary>
+    internal void RemoveModuleListener(IModuleListener listener)
+    {
+        _setup.Member.ModuleListeners.Remove(listener);
+        _setup.Member.Audience.Leave();
+    }
+}
