@@ -21,7 +21,6 @@ internal sealed class ForwardWindow(long maxBytes, Func<RequestId, bool> isUnans
     /// <summary>Whether proposals wait.</summary>
     public bool HasWaiting => _waiting.Count > 0;
 
-    /// <summary>Adds a proposal.</summary>
     public void Add(Proposal proposal) => _waiting.Enqueue(proposal);
 
     /// <summary>Takes the proposals that may be sent now, in order.</summary>

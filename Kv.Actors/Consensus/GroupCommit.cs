@@ -25,7 +25,6 @@ internal sealed class GroupCommit
     public bool IsExpecting { get; private set; }
 
     /// <summary>Records the end of a write.</summary>
-    /// <param name="now">The time.</param>
     /// <param name="duration">The time that the write took.</param>
     /// <param name="awaited">The number of its entries that were not committed yet. The clients of the others have been answered already.</param>
     /// <param name="lastIndex">The last entry in the log, written or not.</param>

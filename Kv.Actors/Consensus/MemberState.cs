@@ -17,7 +17,6 @@ internal sealed record MemberState(
 {
     private volatile bool _hasGivenUp, _hasPeerWithoutLineage;
 
-    /// <summary>The member's checkpoints.</summary>
     public ICheckpointStore Checkpoints { get; init; } = ICheckpointStore.For(Snapshots.Disk, Snapshots.Directory, RaftActor.Id);
 
     /// <summary>The applied entries that wait for the continuous backup; null without one.</summary>
@@ -45,5 +44,4 @@ internal sealed record MemberState(
 /// <summary>The clock, the executor and the metrics that all parts of a member use.</summary>
 /// <param name="Clock">Wall and monotonic time.</param>
 /// <param name="Executor">Runs work outside actors.</param>
-/// <param name="Metrics">The member's metrics.</param>
 internal sealed record SharedServices(TimeProvider Clock, BackgroundExecutor Executor, NodeMetrics Metrics);

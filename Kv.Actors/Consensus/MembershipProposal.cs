@@ -17,7 +17,6 @@ internal sealed class MembershipProposal : Proposal
     public MembershipProposal(ConfChange change, MonotonicTime since)
         : base(new InternalRaftRequest { Header = new RequestHeader { Id = change.Id } }, since, RaftWire.Encode(change)) => Change = change;
 
-    /// <summary>The change.</summary>
     public ConfChange Change { get; }
 
     /// <summary>Completes when the entry is applied on this member, or is known not to be.</summary>

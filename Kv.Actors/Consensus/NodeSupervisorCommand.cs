@@ -12,14 +12,12 @@ internal abstract record NodeSupervisorCommand
     /// <summary>This member was removed from the cluster: it must stop and never start again with this id.</summary>
     public sealed record SelfRemoved : NodeSupervisorCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly SelfRemoved Instance = new();
     }
 
     /// <summary>This member bootstrapped the cluster as if for the first time, but other members know it, so it has lost its data.</summary>
     public sealed record LostData : NodeSupervisorCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly LostData Instance = new();
     }
 

@@ -132,6 +132,55 @@ internal sealed partial class RaftActor
         Drain(urgent: true);
     }
 
+    private void ApplyCommitted(LogSlice committed)
+    {
+        if (committed.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var entry in committed)
+        {
+            if (entry.IsConfChange)
+            {
+                ChangeMembers(entry);
+            }
+        }
+
+        _retention.Committed(committed);
+        _setup.Member.Status.PublishCommit(committed.LastIndex);
+        _setup.Store.Tell(new StoreCommand.Apply(committed, _core.Term) { IsRecovery = _isReplaying });
+    }
+
+    /// <summary>Sends messages; those to members without a connection are dropped, because Raft retries everything.</summary>
+    private void Send(IReadOnlyList<RaftMessage> messages)
+    {
+        _setup.Member.Status.HighestPossibleCommit = _core.HighestPossibleCommit;
+        for (var i = 0; i < messages.Count; i++)
+        {
+            if (!_rollbackDetector.MaySendTo(messages[i].To))
+            {
+                if (messages[i] is RaftMessage.InstallSnapshot)
+                {
+                    // Raft sends that member nothing else until it gets this report.
+                    Self.Tell(new RaftCommand.SnapshotReported(messages[i].To, Delivered: false));
+                }
+
+                continue;
+            }
+
+            messages[i].ToIncarnation = _rollbackDetector.IncarnationOf(messages[i].To);
+            if (messages[i] is RaftMessage.InstallSnapshot)
+            {
+                _setup.Peers.Tell(messages[i]);
+            }
+            else if (_peers.TryGetValue(messages[i].To, out var peer))
+            {
+                peer.Tell(messages[i]);
+            }
+        }
+    }
+
     /// <summary>Whether the next write waits for more entries: see <see cref="GroupCommit"/>.</summary>
     private bool WaitsForGroup()
     {

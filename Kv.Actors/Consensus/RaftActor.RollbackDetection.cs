@@ -160,11 +160,13 @@ internal sealed partial class RaftActor
             return;
         }
 
-        _log.Warning(
-            "this member continues with a data directory that may be an old copy: {0}",
-            _wasCatchingUpForVote ? "it does not vote until it has caught up"
-                : IsSoleVoter ? "there is no other member to compare it with"
-                : "it lacks nothing that the other members have");
+        var reason = _wasCatchingUpForVote switch
+        {
+            true => "it does not vote until it has caught up",
+            false when IsSoleVoter => "there is no other member to compare it with",
+            false => "it lacks nothing that the other members have",
+        };
+        _log.Warning("this member continues with a data directory that may be an old copy: {0}", reason);
     }
 
     /// <summary>Drops the messages of members that contradict this member's state. Such a message never stops the process.</summary>

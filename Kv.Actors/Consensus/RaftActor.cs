@@ -13,8 +13,9 @@ namespace Kv.Actors.Replication;
 /// committed entries.
 /// </summary>
 /// <remarks>
-/// One write is in flight at a time, and entries that arrive meanwhile go into the next write (group commit). Sending, committing, applying and reading
-/// continue during a write. A failed write is never retried: it stops this actor, and with it the node.
+/// Its journal is <see cref="Kv.Persistence.Plugins.WalJournal"/>. One write is in flight at a time, and entries that arrive meanwhile go into the next
+/// write (group commit). Sending, committing, applying and reading continue during a write. A failed write is never retried: it stops this actor, and
+/// with it the node.
 /// </remarks>
 internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
 {
@@ -165,6 +166,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
 
         Retry();
         Drain(urgent: true);
+        _setup.Member.Checkpoints.Segments.Values?.OpenFiles.Passed(_setup.Limits.TickInterval);
         _schedule.Passed(_setup.Limits.TickInterval, _root is null ? null : _setup.Member.Checkpoints.WantedAfter(_root));
         SaveDueCheckpoint();
     }
@@ -261,55 +263,6 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         CompactLog(_applied);
         SaveDueCheckpoint();
         Drain();
-    }
-
-    private void ApplyCommitted(LogSlice committed)
-    {
-        if (committed.Count == 0)
-        {
-            return;
-        }
-
-        foreach (var entry in committed)
-        {
-            if (entry.IsConfChange)
-            {
-                ChangeMembers(entry);
-            }
-        }
-
-        _retention.Committed(committed);
-        _setup.Member.Status.PublishCommit(committed.LastIndex);
-        _setup.Store.Tell(new StoreCommand.Apply(committed, _core.Term) { IsRecovery = _isReplaying });
-    }
-
-    /// <summary>Sends messages; those to members without a connection are dropped, because Raft retries everything.</summary>
-    private void Send(IReadOnlyList<RaftMessage> messages)
-    {
-        _setup.Member.Status.HighestPossibleCommit = _core.HighestPossibleCommit;
-        for (var i = 0; i < messages.Count; i++)
-        {
-            if (!_rollbackDetector.MaySendTo(messages[i].To))
-            {
-                if (messages[i] is RaftMessage.InstallSnapshot)
-                {
-                    // Raft sends that member nothing else until it gets this report.
-                    Self.Tell(new RaftCommand.SnapshotReported(messages[i].To, Delivered: false));
-                }
-
-                continue;
-            }
-
-            messages[i].ToIncarnation = _rollbackDetector.IncarnationOf(messages[i].To);
-            if (messages[i] is RaftMessage.InstallSnapshot)
-            {
-                _setup.Peers.Tell(messages[i]);
-            }
-            else if (_peers.TryGetValue(messages[i].To, out var peer))
-            {
-                peer.Tell(messages[i]);
-            }
-        }
     }
 
     private void Sweep()

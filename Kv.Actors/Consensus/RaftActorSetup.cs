@@ -7,7 +7,6 @@ using Kv.Persistence.Checkpoint;
 namespace Kv.Actors.Replication;
 
 /// <summary>The parameters of a <see cref="RaftActor"/>.</summary>
-/// <param name="Member">This member's state.</param>
 /// <param name="Shared">Clock, executor and metrics.</param>
 /// <param name="Limits">Times and sizes.</param>
 internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared, RaftLimits Limits)

@@ -16,7 +16,6 @@ internal abstract record RaftCommand
     /// <summary>One tick of the election and heartbeat clock.</summary>
     public sealed record Tick : RaftCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly Tick Instance = new();
     }
 
@@ -26,28 +25,24 @@ internal abstract record RaftCommand
     /// <summary>Forward the collected proposals to the leader; sent by the actor to itself.</summary>
     public sealed record Forward : RaftCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly Forward Instance = new();
     }
 
     /// <summary>Handle the output that needs no write; sent by the actor to itself.</summary>
     public sealed record Flush : RaftCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly Flush Instance = new();
     }
 
     /// <summary>The next write has waited long enough for more entries.</summary>
     public sealed record GroupTimeout : RaftCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly GroupTimeout Instance = new();
     }
 
     /// <summary>Begin a read round for the collected reads; sent by the actor to itself.</summary>
     public sealed record BeginReadRound : RaftCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly BeginReadRound Instance = new();
     }
 
@@ -98,14 +93,12 @@ internal abstract record RaftCommand
     /// <summary>This member now has its first subscriber to changes.</summary>
     public sealed record Followed : RaftCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly Followed Instance = new();
     }
 
     /// <summary>Fail proposals that have timed out; sent by a timer.</summary>
     public sealed record Sweep : RaftCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly Sweep Instance = new();
     }
 }

@@ -35,7 +35,6 @@ internal sealed class ReadIndexBatcher(Incarnation incarnation, int maxRounds, A
     /// <summary>Whether a reader waits for the next round, and the limit allows it.</summary>
     public bool MayBegin => _next.Count > 0 && _inFlight.Count < maxRounds;
 
-    /// <summary>Adds a reader.</summary>
     public void Add(TaskCompletionSource<ReadIndexAnswer> waiter) => _next.Add(waiter);
 
     /// <summary>Begins the next round, if <see cref="MayBegin"/>.</summary>

@@ -37,7 +37,6 @@ internal abstract record StoreCommand
     /// <summary>Do the next step of a compaction; sent by the store to itself.</summary>
     public sealed record CompactStep : StoreCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly CompactStep Instance = new();
     }
 }

@@ -19,7 +19,7 @@ internal static class Program
         };
         var faults = new Option<FaultKinds>("--faults")
         {
-            Description = "Comma-separated kinds of faults: crashes, disks, network, time, members, stops; all; none. "
+            Description = "Comma-separated kinds of faults: crashes, disks, network, time, members, stops, lag; all; none. "
                 + "The README describes the kinds that 'all' omits, such as accidents, users and recovery.",
             DefaultValueFactory = static _ => FaultKinds.All,
         };
@@ -36,7 +36,7 @@ internal static class Program
             result,
             result.Tokens is [var kinds] && Enum.TryParse<FaultKinds>(kinds.Value, ignoreCase: true, out var all)
                 && all.HasFlag(FaultKinds.ZooKeeper) && !(SimPlan.ZooKeeper.Faults | SimPlan.OneVoter.Faults).HasFlag(all),
-            "can combine zookeeper only with lag, onevoter, 'all' and its kinds"));
+            "can combine zookeeper only with onevoter, 'all' and its kinds"));
         threads.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1, "must be at least 1"));
 
         var run = new Command("run", "Runs seeds and prints progress and a summary of simulated time, events and faults. Exit code 1 if a seed fails.")

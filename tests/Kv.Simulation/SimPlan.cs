@@ -87,10 +87,10 @@ internal enum FaultKinds
     /// </summary>
     Backup = 65536,
 
-    /// <summary>Not a fault: ZooKeeper's clients replace most of etcd's. Not in <see cref="All"/>. Combines with its kinds, lag and one voter.</summary>
+    /// <summary>Not a fault: ZooKeeper's clients replace most of etcd's. Not in <see cref="All"/>. Combines with its kinds and with one voter.</summary>
     ZooKeeper = 131072,
 
-    /// <summary>Applying takes time, and sometimes seconds, so a store lags behind its Raft actor. Not in <see cref="All"/>.</summary>
+    /// <summary>Applying takes time, and sometimes seconds, so a store lags behind its Raft actor.</summary>
     Lag = 262144,
 
     /// <summary>
@@ -111,8 +111,8 @@ internal enum FaultKinds
     /// <summary>Disks stay full until an operator acts, and the run ends with the manual's procedure for a full disk. Not in <see cref="All"/>.</summary>
     Full = 4194304,
 
-    /// <summary>All faults that a member must tolerate without help.</summary>
-    All = Crashes | Disks | Network | Time | Members | Stops,
+    /// <summary>The default scenario: faults that a member must tolerate without help. Some seeds have others too (<see cref="SimPlan.ForSeed"/>).</summary>
+    All = Crashes | Disks | Network | Time | Members | Stops | Lag,
 }
 
 /// <summary>The parameters that many seeds share: number of members, duration of the faults, their kinds, and a deliberate bug.</summary>
@@ -199,6 +199,27 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
         (Members == 3 ? "" : string.Create(CultureInfo.InvariantCulture, $" --members {Members}"))
         + (FaultTime == Cluster.FaultTime ? "" : string.Create(CultureInfo.InvariantCulture, $" --fault-time {FaultTime.TotalSeconds}"))
         + (Faults == FaultKinds.All ? "" : $" --faults {Faults.ToString().Replace(" ", "", StringComparison.Ordinal).ToLowerInvariant()}");
+
+    /// <summary>
+    /// Returns the plan of one seed. The default scenario also covers overload, full disks and a single voter. Each of them dominates a run, so they take
+    /// turns. Other plans are the same for every seed.
+    /// </summary>
+    public SimPlan ForSeed(ulong seed)
+    {
+        if (Faults != FaultKinds.All)
+        {
+            return this;
+        }
+
+        // SimSetup varies settings by the remainders for 2, 3, 5 and 7.
+        return (seed % 11) switch
+        {
+            0 or 1 => this with { Faults = FaultKinds.All | FaultKinds.Overload },
+            2 or 3 when Members >= 3 => this with { Faults = OneVoter.Faults },
+            4 => this with { Faults = FaultKinds.All | FaultKinds.Full },
+            _ => this,
+        };
+    }
 
     private bool PrintMembers(System.Text.StringBuilder text)
     {

@@ -75,7 +75,7 @@ internal sealed class SimRun
     /// <param name="trace">Receives a readable line for each notable event; null for no trace.</param>
     /// <exception cref="ViolationException">A check failed. The message says how to replay the run.</exception>
     public static SimReport Run(ulong seed, SimPlan plan, Trace? trace = null) =>
-        OnThread(() => plan.Faults.HasFlag(FaultKinds.Recovery) ? RecoveryRun.Run(seed, plan, trace) : new SimRun(seed, plan, trace).Run());
+        OnThread(() => plan.Faults.HasFlag(FaultKinds.Recovery) ? RecoveryRun.Run(seed, plan, trace) : new SimRun(seed, plan.ForSeed(seed), trace).Run());
 
     /// <summary>Runs a simulation on its own thread. Without a synchronization context or a task scheduler, every continuation stays on that thread.</summary>
     public static T OnThread<T>(Func<T> run)

@@ -11,8 +11,9 @@ namespace Kv.Simulation;
 [Heavy]
 public class SimulationTests(ITestOutputHelper output)
 {
+    /// <summary>Ten of these seeds shrink to one voter, and have no crashes or partitions.</summary>
     [Fact]
-    public void Three_members_keep_their_guarantees_under_all_faults() => Hold(SimPlan.Cluster, seeds: 40);
+    public void Three_members_keep_their_guarantees_under_all_faults() => Hold(SimPlan.Cluster, seeds: 56);
 
     /// <summary>Shortcuts that are safe with three voters are not safe with other numbers.</summary>
     [Theory]
@@ -20,11 +21,17 @@ public class SimulationTests(ITestOutputHelper output)
     [InlineData(4)]
     [InlineData(5)]
     public void Other_numbers_of_members_keep_their_guarantees_under_all_faults(int members) =>
-        Hold(SimPlan.Cluster with { Members = members }, seeds: 6);
+        Hold(SimPlan.Cluster with { Members = members }, seeds: 8);
 
     [Fact]
-    public void Members_whose_stores_lag_keep_their_guarantees_under_all_faults() =>
-        Hold(SimPlan.Cluster with { Faults = FaultKinds.All | FaultKinds.Lag }, seeds: 6);
+    public void The_default_scenario_has_lagging_stores_overload_full_disks_and_a_single_voter()
+    {
+        var plans = Enumerable.Range(1, 11).Select(static seed => SimPlan.Cluster.ForSeed((ulong)seed)).ToList();
+        Assert.All(plans, static plan => Assert.True(plan.Faults.HasFlag(FaultKinds.Lag)));
+        Assert.Contains(plans, static plan => plan.Faults.HasFlag(FaultKinds.Overload));
+        Assert.Contains(plans, static plan => plan.Faults.HasFlag(FaultKinds.Full));
+        Assert.Contains(plans, static plan => plan.Faults.HasFlag(FaultKinds.OneVoter));
+    }
 
     /// <summary>Learners and members that were just removed may have acknowledged writes that the only voter has not applied yet.</summary>
     [Fact]

@@ -26,9 +26,12 @@ public static class DowngradeRules
 
         TryRead(clusterVersion, out var ownMajor, out var ownMinor);
         target = string.Create(CultureInfo.InvariantCulture, $"{major}.{minor}.0");
-        return major != ownMajor || minor != ownMinor - 1 ? KvError.InvalidDowngradeTargetVersion
-            : running is not null ? KvError.DowngradeInProcess
-            : KvError.None;
+        if (major != ownMajor || minor != ownMinor - 1)
+        {
+            return KvError.InvalidDowngradeTargetVersion;
+        }
+
+        return running is not null ? KvError.DowngradeInProcess : KvError.None;
     }
 
     private static bool TryRead(string version, out int major, out int minor)

@@ -86,23 +86,30 @@ public static class IncarnationRecordJson
                 : throw new JsonException("directory is not a valid time."),
             MemberJson.Text(MemberJson.Field(read, "doubt", JsonValueKind.String)), peers.ToImmutable())
         {
-            LogIncarnation = MemberJson.Field(read, "log", JsonValueKind.Number) is { } log
-                ? log.TryGetUInt64(out var incarnation) ? incarnation : throw new JsonException("log is not a valid run number.")
-                : 0,
+            LogIncarnation = NumberOrZero(read, "log", "run number"),
             LogFile = Identity(read, "log-file"),
-            LossyTerm = MemberJson.Field(read, "lossy-term", JsonValueKind.Number) is { } lossy
-                ? lossy.TryGetUInt64(out var term) ? term : throw new JsonException("lossy-term is not a valid term.")
-                : 0,
+            LossyTerm = NumberOrZero(read, "lossy-term", "term"),
             LeastLogForVote = MemberJson.Field(read, "least-log-for-vote", JsonValueKind.Array) is { } least ? Position(least) : default,
         };
     }
 
-    private static (ulong Term, ulong Index) Position(JsonElement value) =>
-        value.EnumerateArray()
-            .Select(static item =>
-                item.ValueKind == JsonValueKind.Number && item.TryGetUInt64(out var number) ? number : 0).ToArray() is [> 0 and var term, var index]
-            ? (term, index)
-            : throw new JsonException("least-log-for-vote is not a valid term and index.");
+    private static ulong NumberOrZero(JsonElement read, string name, string meaning)
+    {
+        if (MemberJson.Field(read, name, JsonValueKind.Number) is not { } field)
+        {
+            return 0;
+        }
+
+        return field.TryGetUInt64(out var number) ? number : throw new JsonException($"{name} is not a valid {meaning}.");
+    }
+
+    private static (ulong Term, ulong Index) Position(JsonElement value)
+    {
+        var numbers = value.EnumerateArray()
+            .Select(static item => item.ValueKind == JsonValueKind.Number && item.TryGetUInt64(out var number) ? number : 0)
+            .ToArray();
+        return numbers is [> 0 and var term, var index] ? (term, index) : throw new JsonException("least-log-for-vote is not a valid term and index.");
+    }
 
     private static void Write(Utf8JsonWriter json, string name, FileIdentity file)
     {
@@ -117,12 +124,19 @@ public static class IncarnationRecordJson
         json.WriteEndArray();
     }
 
-    private static FileIdentity Identity(JsonElement read, string name) =>
-        MemberJson.Field(read, name, JsonValueKind.Array) is not { } identity ? default
-        : identity.GetArrayLength() == 2 && identity[0].ValueKind == JsonValueKind.Number && identity[0].TryGetInt64(out var born)
+    private static FileIdentity Identity(JsonElement read, string name)
+    {
+        if (MemberJson.Field(read, name, JsonValueKind.Array) is not { } identity)
+        {
+            return default;
+        }
+
+        return identity.GetArrayLength() == 2
+            && identity[0].ValueKind == JsonValueKind.Number && identity[0].TryGetInt64(out var born)
             && identity[1].ValueKind == JsonValueKind.Number && identity[1].TryGetUInt64(out var inode)
             ? new FileIdentity(born, inode)
             : throw new JsonException($"{name} is not a valid file identity.");
+    }
 
     private static void Write(Utf8JsonWriter json, string name, ImmutableArray<ulong> incarnations)
     {

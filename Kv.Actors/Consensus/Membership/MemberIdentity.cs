@@ -13,8 +13,6 @@ namespace Kv.Actors.Membership;
 ///  {"member":"8211f1d0f64f3269","cluster":"ef37ad9dc622a7c4","log":"0b3c…-…","logAfter":1,"founders":[{"id":…,"peerURLs":[…],"name":"a"}],"known":[…],
 ///   "removed":true,"lineage":{…}}
 /// </code></remarks>
-/// <param name="Member">The member's id.</param>
-/// <param name="Cluster">The cluster's id.</param>
 /// <param name="InitialMembers">The initial members of a new cluster; empty for a member that joined.</param>
 /// <param name="Known">The members that this member was told about when it joined or, if it was removed, the last members that it knew.</param>
 /// <param name="Removed">Whether the member was removed from its cluster, and may not start again.</param>
@@ -98,16 +96,22 @@ internal sealed record MemberIdentity(
             ReadMembers(read, "founders") ?? throw new JsonException("The identity has no \"founders\" field."),
             ReadMembers(read, "known") ?? [], MemberJson.Flag(read, "removed") ?? false)
         {
-            Log = MemberJson.Field(read, "log", JsonValueKind.String) is { } log
-                ? log.TryGetGuid(out var id) ? id : throw new JsonException("log is not a valid id.")
-                : null,
+            Log = MemberJson.Field(read, "log", JsonValueKind.String) switch
+            {
+                null => null,
+                { } log when log.TryGetGuid(out var id) => id,
+                _ => throw new JsonException("log is not a valid id."),
+            },
             Rejoined = MemberJson.Flag(read, "rejoined") ?? false,
             StaysLearner = MemberJson.Flag(read, "staysLearner") ?? false,
             MayHaveServed = MemberJson.Flag(read, "mayHaveServed") ?? false,
             Lineage = MemberJson.Field(read, "lineage", JsonValueKind.Object) is { } lineage ? LineageJson.Read(lineage) : Lineage.None,
-            LogAfter = MemberJson.Field(read, "logAfter", JsonValueKind.Number) is { } after
-                ? after.TryGetInt64(out var number) ? number : throw new JsonException("logAfter is not a valid number.")
-                : 0,
+            LogAfter = MemberJson.Field(read, "logAfter", JsonValueKind.Number) switch
+            {
+                null => 0,
+                { } after when after.TryGetInt64(out var number) => number,
+                _ => throw new JsonException("logAfter is not a valid number."),
+            },
         };
     }
 

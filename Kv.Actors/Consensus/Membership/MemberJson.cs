@@ -53,11 +53,20 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
 
     /// <summary>Finds a field; returns null if it is missing or is JSON null.</summary>
     /// <exception cref="JsonException">The field has another type, or <paramref name="json"/> is not an object.</exception>
-    public static JsonElement? Field(JsonElement json, string name, params ReadOnlySpan<JsonValueKind> kinds) =>
-        json.ValueKind != JsonValueKind.Object ? throw new JsonException($"Expected an object, found {json.ValueKind}.")
-        : !json.TryGetProperty(name, out var field) || field.ValueKind == JsonValueKind.Null ? null
-        : kinds.Contains(field.ValueKind) ? field
-        : throw new JsonException($"{name} is {field.ValueKind}.");
+    public static JsonElement? Field(JsonElement json, string name, params ReadOnlySpan<JsonValueKind> kinds)
+    {
+        if (json.ValueKind != JsonValueKind.Object)
+        {
+            throw new JsonException($"Expected an object, found {json.ValueKind}.");
+        }
+
+        if (!json.TryGetProperty(name, out var field) || field.ValueKind == JsonValueKind.Null)
+        {
+            return null;
+        }
+
+        return kinds.Contains(field.ValueKind) ? field : throw new JsonException($"{name} is {field.ValueKind}.");
+    }
 
     /// <summary>Reads a record.</summary>
     /// <exception cref="JsonException">The JSON is not a valid record.</exception>
@@ -134,10 +143,15 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
 
     public static bool? Flag(JsonElement json, string name) => Field(json, name, JsonValueKind.True, JsonValueKind.False)?.GetBoolean();
 
-    private static int? Number(JsonElement json, string name) =>
-        Field(json, name, JsonValueKind.Number) is not { } field
-            ? null
-            : field.TryGetInt32(out var number) ? number : throw new JsonException($"{name} is {field}.");
+    private static int? Number(JsonElement json, string name)
+    {
+        if (Field(json, name, JsonValueKind.Number) is not { } field)
+        {
+            return null;
+        }
+
+        return field.TryGetInt32(out var number) ? number : throw new JsonException($"{name} is {field}.");
+    }
 
     private static void WriteTexts(Utf8JsonWriter json, string name, IReadOnlyList<string> texts)
     {

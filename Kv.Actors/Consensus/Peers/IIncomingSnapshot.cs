@@ -7,7 +7,6 @@ namespace Kv.Actors.Peers;
 /// <summary>A snapshot that is being received from a leader. Callers make one call at a time. Disposing it keeps its files for a later transfer.</summary>
 internal interface IIncomingSnapshot : IDisposable
 {
-    /// <summary>The current stage.</summary>
     IncomingStage Stage { get; }
 
     /// <summary>The sender's id for the snapshot.</summary>

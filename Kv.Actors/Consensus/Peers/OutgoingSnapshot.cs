@@ -34,7 +34,6 @@ internal sealed class OutgoingSnapshot(RaftMessage.InstallSnapshot wanted)
     /// <summary>Raft's newest request.</summary>
     public RaftMessage.InstallSnapshot Wanted { get; set; } = wanted;
 
-    /// <summary>The current stage.</summary>
     public OutgoingStage Stage { get; private set; }
 
     /// <summary>The file that is sent; null while there is none.</summary>
@@ -42,6 +41,9 @@ internal sealed class OutgoingSnapshot(RaftMessage.InstallSnapshot wanted)
 
     /// <summary>The current transfer; null while the snapshot waits.</summary>
     public SnapshotSendWindow? Transfer { get; private set; }
+
+    /// <summary>The position of this transfer's last chunk among the chunks of all transfers.</summary>
+    public long LastTurn { get; set; }
 
     /// <summary>Time of the last offer to the member; null before the first.</summary>
     public MonotonicTime? OfferedAt { get; private set; }

@@ -11,7 +11,6 @@ namespace Kv.Actors.Peers;
 /// file is kept for a while after delivery, so that a member that lost contact can resume its transfer.
 /// </remarks>
 /// <param name="limits">Sizes and time-outs.</param>
-/// <param name="metrics">The transfer metrics.</param>
 /// <param name="self">This member.</param>
 /// <param name="incarnation">This incarnation of its process.</param>
 internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, NodeId self, Incarnation incarnation) : IDisposable
@@ -20,6 +19,7 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     private readonly Dictionary<ulong, OutgoingSnapshot> _snapshots = [];
     private readonly List<ISnapshotSource> _sources = [];
     private uint _ids;
+    private long _turns;
     private bool _opening;
 
     /// <summary>Whether there is neither a transfer nor a file.</summary>
@@ -99,12 +99,26 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     }
 
     /// <summary>Records that more of a file can be sent.</summary>
-    /// <returns>The transfers from that file.</returns>
-    public IReadOnlyList<OutgoingSnapshot> Grow(SnapshotSource source)
+    public void Grow(SnapshotSource source)
     {
-        var (body, snapshots) = (source.TakeGrown(), SentFrom(source));
-        Array.ForEach(snapshots, snapshot => snapshot.Transfer!.Grow(body));
-        return snapshots;
+        var body = source.TakeGrown();
+        Array.ForEach(SentFrom(source), snapshot => snapshot.Transfer!.Grow(body));
+    }
+
+    /// <summary>Takes the next chunk to send; null if no transfer has one. The transfers take turns. A length of 0 stands for the tail.</summary>
+    public (OutgoingSnapshot Snapshot, long Offset, int Bytes)? TakeNextChunk()
+    {
+        var sending = _snapshots.Values.Where(static snapshot => snapshot.Stage == OutgoingStage.Sending);
+        foreach (var snapshot in sending.OrderBy(static snapshot => snapshot.LastTurn))
+        {
+            if (snapshot.Transfer!.TryNext(out var offset, out var bytes))
+            {
+                snapshot.LastTurn = ++_turns;
+                return (snapshot, offset, bytes);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Removes a file that could not be read or written; null for one that could not be created.</summary>

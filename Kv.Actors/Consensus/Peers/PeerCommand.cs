@@ -25,7 +25,6 @@ internal abstract record PeerCommand
     /// <summary>Send everything queued before this.</summary>
     public sealed record Flush : PeerCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly Flush Instance = new();
     }
 
@@ -46,21 +45,18 @@ internal abstract record PeerCommand
     /// <summary>The member has become unreachable.</summary>
     public sealed record Lost : PeerCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly Lost Instance = new();
     }
 
     /// <summary>Send a ping; sent by a timer.</summary>
     public sealed record PingNow : PeerCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly PingNow Instance = new();
     }
 
     /// <summary>Check for silent members and overdue calls; sent by a timer.</summary>
     public sealed record CheckTimeouts : PeerCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly CheckTimeouts Instance = new();
     }
 }

@@ -40,6 +40,9 @@ public enum PeerRpc : byte
 
     /// <summary>Renew many leases; the request lists their ids, the response those that have ended. Since data version 3.</summary>
     KeepAliveBatch = 11,
+
+    /// <summary>Exchange reports about the continuous backup, as JSON. Members of release 0.2.0 and earlier do not support it.</summary>
+    BackupReport = 12,
 }
 
 /// <summary>The result of a call.</summary>

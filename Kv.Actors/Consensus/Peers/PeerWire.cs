@@ -277,8 +277,15 @@ public static class PeerWire
     }
 
     /// <summary>Finds an error by name. An unknown error from a later version must not be treated as success.</summary>
-    private static KvError ErrorOf(string name) =>
-        name.Length == 0 ? KvError.None : Enum.TryParse<KvError>(name, out var error) ? error : KvError.Unhealthy;
+    private static KvError ErrorOf(string name)
+    {
+        if (name.Length == 0)
+        {
+            return KvError.None;
+        }
+
+        return Enum.TryParse<KvError>(name, out var error) ? error : KvError.Unhealthy;
+    }
 
     private static ByteString View(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 

@@ -40,7 +40,6 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     private long _started;
 
     /// <summary>Creates the endpoint with the known members.</summary>
-    /// <param name="setup">The parameters.</param>
     /// <param name="connect">Connects to a member.</param>
     public PeersActor(PeersSetup setup, Func<ClusterMember, IPeerConnection> connect)
     {

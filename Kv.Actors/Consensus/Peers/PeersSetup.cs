@@ -6,9 +6,7 @@ using Kv.Actors.Replication;
 namespace Kv.Actors.Peers;
 
 /// <summary>The parameters of the actors for traffic between members.</summary>
-/// <param name="Member">This member's state.</param>
 /// <param name="Shared">Clock, executor and metrics.</param>
-/// <param name="Limits">Bounds.</param>
 internal sealed record PeersSetup(MemberState Member, SharedServices Shared, PeerLimits Limits)
 {
     /// <summary>Numbers the proposals forwarded to the leader.</summary>

@@ -8,7 +8,6 @@ namespace Kv.Actors.Peers;
 /// refuse it, which means that the newer one replaced it while it was partitioned. Each waits first, because the other may be about to exit, as in an upgrade
 /// that starts the new process before it stops the old one.
 /// </remarks>
-/// <param name="incarnation">This process's incarnation.</param>
 internal sealed class RefusedProcess(ulong incarnation)
 {
     /// <summary>The time to wait for the other process to exit.</summary>

@@ -45,7 +45,7 @@ internal sealed class SegmentSource : ISnapshotSource
     {
         if (store.Lost?.Describe() is { } lost)
         {
-            throw new IOException(lost);
+            throw new IOException($"{lost}. If the cluster has no quorum without the new member, first stop this member and run kvactors recover");
         }
 
         var disk = store.Files.Disk;

@@ -22,6 +22,8 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
     private readonly OutgoingSnapshots _snapshots;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private ulong _held;
+    private bool _isReading;
+    private bool _isCheckDue;
 
     /// <summary>Starts without a transfer.</summary>
     public SnapshotSendActor(PeersSetup setup)
@@ -32,9 +34,10 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
         Receive<SourceOpened>(opened => Write(opened.Source, opened.Root));
         Receive<CheckpointSaved>(saved => OpenCheckpoint(saved.Id));
         Receive<CheckpointOpened>(Offer);
-        ReceiveAsync<SourceGrew>(grew => GrewAsync(grew.Source));
+        Receive<SourceGrew>(grew => Grew(grew.Source));
         Receive<SourceFailed>(GiveUp);
-        ReceiveAsync<PeerMessage.SnapshotAck>(AcknowledgedAsync);
+        Receive<PeerMessage.SnapshotAck>(Acknowledged);
+        Receive<ChunkRead>(EndRead);
         Receive<PeerCommand.CheckTimeouts>(_ => CheckTimeouts());
         Receive<RaftCommand.SnapshotReported>(static failed => Context.Parent.Tell(failed));
     }
@@ -116,13 +119,10 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
         CarryOut(_snapshots.Add(source, Now));
     }
 
-    private async Task GrewAsync(SnapshotSource source)
+    private void Grew(SnapshotSource source)
     {
-        foreach (var snapshot in _snapshots.Grow(source))
-        {
-            await SendPiecesAsync(snapshot);
-        }
-
+        _snapshots.Grow(source);
+        SendChunks();
         OpenSource();
     }
 
@@ -133,7 +133,7 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
         OpenSource();
     }
 
-    private async Task AcknowledgedAsync(PeerMessage.SnapshotAck ack)
+    private void Acknowledged(PeerMessage.SnapshotAck ack)
     {
         if (_snapshots.Acknowledge(ack, Now) is not { } snapshot)
         {
@@ -142,34 +142,66 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
 
         if (snapshot.Stage == OutgoingStage.Sending)
         {
-            await SendPiecesAsync(snapshot);
+            SendChunks();
             return;
         }
 
         CarryOut(snapshot);
     }
 
-    private async Task SendPiecesAsync(OutgoingSnapshot snapshot)
+    /// <summary>Starts reading the next chunk, unless one is being read.</summary>
+    /// <remarks>The actor handles messages meanwhile. On a slow disk, each queued acknowledgement would cause the same chunks to be read again.</remarks>
+    private void SendChunks()
     {
-        var source = snapshot.Source!;
-        try
+        while (!_isReading && _snapshots.TakeNextChunk() is { } next)
         {
-            while (snapshot.Stage == OutgoingStage.Sending && snapshot.Transfer!.TryNext(out var offset, out var bytes))
+            var (snapshot, offset, bytes) = next;
+            var source = snapshot.Source!;
+            if (bytes == 0)
             {
-                var data = bytes == 0
-                    ? source.Tail
-                    : await _setup.Shared.Executor.Run("snapshot chunk", () => source.Read(offset, bytes), CancellationToken.None);
-                Send(snapshot, new PeerMessage.SnapshotChunk(source.Id, offset, data, IsTail: bytes == 0));
+                Send(snapshot, new PeerMessage.SnapshotChunk(source.Id, offset, source.Tail, IsTail: true));
+                continue;
             }
+
+            _isReading = true;
+            _setup.Shared.Executor.Run("snapshot chunk", () => source.Read(offset, bytes), CancellationToken.None).PipeTo(
+                Self, success: data => new ChunkRead(snapshot, offset, data, null), failure: cause => new ChunkRead(snapshot, offset, [], cause));
         }
-        catch (IOException failure)
+    }
+
+    private void EndRead(ChunkRead read)
+    {
+        _isReading = false;
+        var snapshot = read.Snapshot;
+        if (read.Failure is IOException failure)
         {
-            CarryOut(_snapshots.GiveUp(source, failure.Message, Now));
+            CarryOut(_snapshots.GiveUp(snapshot.Source, failure.Message, Now));
         }
+        else if (read.Failure is { } unexpected)
+        {
+            GiveUp(new SourceFailed(snapshot.Source, unexpected));     // logs it with its stack trace
+        }
+        else if (snapshot.Stage == OutgoingStage.Sending)
+        {
+            Send(snapshot, new PeerMessage.SnapshotChunk(snapshot.Source!.Id, read.Offset, read.Data, IsTail: false));
+        }
+
+        if (_isCheckDue)
+        {
+            CheckTimeouts();
+        }
+
+        SendChunks();
     }
 
     private void CheckTimeouts()
     {
+        _isCheckDue = _isReading;                              // the check may close the file that is being read
+        if (_isCheckDue)
+        {
+            return;
+        }
+
         CarryOut(_snapshots.CheckTimeouts(Now));
         OpenSource();
         if (_snapshots.IsIdle)
@@ -228,6 +260,9 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
     /// <summary>More of a file can be sent.</summary>
     private sealed record SourceGrew(SnapshotSource Source);
 
+    /// <summary>A chunk was read, or could not be.</summary>
+    private sealed record ChunkRead(OutgoingSnapshot Snapshot, long Offset, byte[] Data, Exception? Failure);
+
     /// <summary>A file could not be created or written.</summary>
-    private sealed record SourceFailed(SnapshotSource? Source, Exception Cause);
+    private sealed record SourceFailed(ISnapshotSource? Source, Exception Cause);
 }

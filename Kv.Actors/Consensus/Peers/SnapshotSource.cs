@@ -42,7 +42,6 @@ internal sealed class SnapshotSource : ISnapshotSource
 
     /// <summary>Creates the file.</summary>
     /// <param name="snapshots">The directory of the file.</param>
-    /// <param name="id">The id of the snapshot.</param>
     /// <param name="root">The state.</param>
     /// <exception cref="IOException">The disk is failing or full, or would be nearly so.</exception>
     public static SnapshotSource Create(ReceivedSnapshots snapshots, byte[] id, StoreRoot root)

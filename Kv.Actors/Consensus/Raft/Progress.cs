@@ -240,7 +240,12 @@ public sealed class Progress
             text += " inactive";
         }
 
-        return Inflights.Count == 0 ? text : text + $" inflight={Inflights.Count}{(Inflights.IsFull ? "(full)" : "")}";
+        if (Inflights.Count != 0)
+        {
+            text += $" inflight={Inflights.Count}{(Inflights.IsFull ? "(full)" : "")}";
+        }
+
+        return text;
     }
 
     private void Enter(ProgressState state)

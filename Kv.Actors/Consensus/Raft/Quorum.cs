@@ -56,8 +56,10 @@ public static class Quorum
     }
 
     /// <summary>Returns the result of a joint configuration: won if both halves are won, lost if either is lost.</summary>
-    public static VoteResult Joint(VoteResult incoming, VoteResult outgoing) =>
-        incoming == VoteResult.Lost || outgoing == VoteResult.Lost ? VoteResult.Lost
-        : incoming == VoteResult.Won && outgoing == VoteResult.Won ? VoteResult.Won
-        : VoteResult.Pending;
+    public static VoteResult Joint(VoteResult incoming, VoteResult outgoing) => (incoming, outgoing) switch
+    {
+        (VoteResult.Lost, _) or (_, VoteResult.Lost) => VoteResult.Lost,
+        (VoteResult.Won, VoteResult.Won) => VoteResult.Won,
+        _ => VoteResult.Pending,
+    };
 }

@@ -28,7 +28,16 @@ public sealed partial class RaftCore
     {
         foreach (var peer in _peers.All)
         {
-            var stable = peer == reader.Peer ? reader.Stable : peer.ReadPosition >= position ? peer.StableAtReadPosition : ulong.MaxValue;
+            var stable = ulong.MaxValue;
+            if (peer == reader.Peer)
+            {
+                stable = reader.Stable;
+            }
+            else if (peer.ReadPosition >= position)
+            {
+                stable = peer.StableAtReadPosition;
+            }
+
             if (Math.Min(peer.SentDurable, stable) > _log.Committed)
             {
                 return true;

@@ -8,7 +8,7 @@ public sealed partial class RaftCore
     /// be half of all messages with a single writer.
     /// </summary>
     private bool NeedsCommit(Progress peer) =>
-        peer.MayMissCommit(CommitToTell) && (!peer.CanWaitForCommit || _log.FirstCommittedConfChange(peer.SentCommit) > 0);
+        peer.MayMissCommit(SendableCommit) && (!peer.CanWaitForCommit || _log.FirstCommittedConfChange(peer.SentCommit) > 0);
 
     private void SendAllAppends(Progress peer)
     {
@@ -52,7 +52,7 @@ public sealed partial class RaftCore
             bytes += entry.Size;
         }
 
-        var commit = CommitToTell;
+        var commit = SendableCommit;
         SendEarly(new RaftMessage.Append(prevIndex, prevTerm, entries, commit)
         {
             From = _id,
@@ -118,7 +118,7 @@ public sealed partial class RaftCore
                 continue;
             }
 
-            var commit = Math.Min(peer.Match, CommitToTell);
+            var commit = Math.Min(peer.Match, SendableCommit);
             SendEarly(new RaftMessage.Heartbeat(commit, position) { From = _id, To = peer.Id, Term = Term });
             peer.SentHeartbeat(commit);
         }

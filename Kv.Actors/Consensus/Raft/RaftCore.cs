@@ -83,7 +83,7 @@ public sealed partial class RaftCore
     private bool MustWriteHardState => Term != _written.Term || Vote != _written.Vote || _log.FirstCommittedConfChange(_written.Commit) > 0;
 
     /// <summary>The commit index that may be sent to other nodes. It excludes a membership change until this node has made its commit durable.</summary>
-    private ulong CommitToTell => _log.FirstCommittedConfChange(_durable.Commit) is > 0 and var change ? change - 1 : _log.Committed;
+    private ulong SendableCommit => _log.FirstCommittedConfChange(_durable.Commit) is > 0 and var change ? change - 1 : _log.Committed;
 
     /// <summary>Whether so many entries wait for the disk that this node must not get further ahead of it. This bounds the log in memory.</summary>
     private bool IsDiskBehind => _log.UnsyncedBytes > _config.MaxUnsyncedBytes;
@@ -198,7 +198,7 @@ public sealed partial class RaftCore
             return default;                            // the batch's own snapshot and entries are applied first
         }
 
-        return _log.HandOutCommitted(_config.MaxUnappliedBytes, onlyDurable || IsDiskBehind ? Math.Min(CommitToTell, _log.Stable) : CommitToTell);
+        return _log.HandOutCommitted(_config.MaxUnappliedBytes, onlyDurable || IsDiskBehind ? Math.Min(SendableCommit, _log.Stable) : SendableCommit);
     }
 
     /// <summary>Takes only the confirmed reads, even while a batch is unacknowledged.</summary>
@@ -379,9 +379,9 @@ public sealed partial class RaftCore
     /// <summary>Records that the last write is durable: commits that waited for a membership change to become durable may be sent.</summary>
     private void RememberCommit()
     {
-        var heldBack = CommitToTell < _log.Committed;
+        var heldBack = SendableCommit < _log.Committed;
         _durable = _written;
-        _broadcastAppend |= heldBack && Role == Role.Leader && _peers.HasOthers && CommitToTell > _durable.Commit;
+        _broadcastAppend |= heldBack && Role == Role.Leader && _peers.HasOthers && SendableCommit > _durable.Commit;
     }
 
     /// <summary>Creates the messages that were deferred, so that one message covers several inputs.</summary>

@@ -89,9 +89,12 @@ public static partial class RaftWire
         }
 
         var slice = Slice(entries);
-        return meta is null ? slice.Count > 0 ? new RaftEvent.Appended(slice, state) : new RaftEvent.HardStateChanged(state)
-            : checkpoint ? new RaftEvent.Checkpoint(meta, state, slice)
-            : new RaftEvent.SnapshotInstalled(meta, state);
+        if (meta is null)
+        {
+            return slice.Count > 0 ? new RaftEvent.Appended(slice, state) : new RaftEvent.HardStateChanged(state);
+        }
+
+        return checkpoint ? new RaftEvent.Checkpoint(meta, state, slice) : new RaftEvent.SnapshotInstalled(meta, state);
     }
 
     /// <summary>Encodes the data of an <see cref="EntryType.ConfChange"/> entry.</summary>

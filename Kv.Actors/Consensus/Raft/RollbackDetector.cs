@@ -332,9 +332,12 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     {
         var ahead = _peers.Values.Select(static peer => peer.Latest).OfType<RaftMessage.Handshake>()
             .Where(other => other.Commit > core.Log.Committed && !other.Voters.IsEmpty).MaxBy(static other => other.Commit);
-        return ahead is not null ? ahead.Voters
-            : core.ConfState.AllVoters.IsEmpty && _peers.Count > 0 ? [id, .. _peers.Keys]
-            : core.ConfState.AllVoters;
+        if (ahead is not null)
+        {
+            return ahead.Voters;
+        }
+
+        return core.ConfState.AllVoters.IsEmpty && _peers.Count > 0 ? [id, .. _peers.Keys] : core.ConfState.AllVoters;
     }
 
     /// <summary>Whether a majority has a history that contradicts this member's: then it is this member that does not belong to the cluster.</summary>

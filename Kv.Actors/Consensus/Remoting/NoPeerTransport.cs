@@ -19,7 +19,6 @@ internal sealed class NoPeerTransport : IPeerTransport
 /// <summary>Drops every message.</summary>
 internal sealed class NoPeerConnection : IPeerConnection
 {
-    /// <summary>The only instance.</summary>
     public static readonly NoPeerConnection Instance = new();
 
     /// <inheritdoc/>

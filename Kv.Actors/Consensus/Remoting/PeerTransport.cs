@@ -62,7 +62,6 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
 
     /// <summary>Creates the transport; it neither sends nor receives yet.</summary>
     /// <param name="network">Opens and accepts streams; disposed of with the transport.</param>
-    /// <param name="limits">Bounds.</param>
     /// <param name="connectTimeout">Time limit of one attempt to reach a member at one URL.</param>
     /// <param name="clock">For pauses and time-outs.</param>
     public PeerTransport(IPeerNetwork network, PeerLimits limits, TimeSpan connectTimeout, TimeProvider clock)

@@ -30,7 +30,14 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
     public async Task<MemberIdentity> RunAsync(string reason, MemberIdentity? old = null)
     {
         var save = RecoveryAdvice.Save(settings.DataDir, settings.WalDir);
-        if (peers.Others.Count == 0 && (!peers.CanBeCalled || await peers.AskAsync(peers.ListenTime).ConfigureAwait(false) is null))
+        var isAlone = peers.Others.Count == 0;
+        if (isAlone && peers.CanBeCalled)
+        {
+            var ofCaller = await peers.AskAsync(peers.ListenTime).ConfigureAwait(false);
+            isAlone = ofCaller is null;
+        }
+
+        if (isAlone)
         {
             throw new InvalidDataException($"{reason}. There is no other member that could repair this one. To save what is left: {save}");
         }
@@ -39,11 +46,14 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
         _leaderSeen = host.Clock.GetTimestamp();
         var ask = peers.Question with { Rejoins = true, Name = settings.Name, Cluster = old?.Cluster ?? default };
         var patience = settings.Size.IsGiven ? Timeout.InfiniteTimeSpan : _timeout;        // members join one at a time, and each first copies the data
-        var answer = await peers.AskAsync(
-            ask, message => message is PeerMessage.MemberListResponse list && (IsUnrelated(list, old) || IsAdmitted(list)), patience)
-            .ConfigureAwait(false) ?? throw new InvalidDataException(
+        var answer = await peers.AskAsync(ask, message => EndsWait(message, old), patience).ConfigureAwait(false);
+        if (answer is null)
+        {
+            throw new InvalidDataException(
                 $"{reason}. The cluster has not admitted this member within {_timeout.TotalMinutes:0} minutes: {_wait}. To replace it by hand: "
                 + RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, name: settings.Name, peerUrls: settings.AdvertisePeerUrls));
+        }
+
         if (IsUnrelated(answer, old))
         {
             throw new InvalidDataException(
@@ -68,6 +78,23 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
     private static string Sender(PeerMessage.MemberListResponse answer) =>
         answer.Members.FirstOrDefault(member => member.Id == answer.From)?.Label ?? answer.From.ToString();
 
+    private bool EndsWait(PeerMessage message, MemberIdentity? old)
+    {
+        if (message is not PeerMessage.MemberListResponse answer)
+        {
+            return false;
+        }
+
+        if (IsUnrelated(answer, old))
+        {
+            return true;
+        }
+
+        // An outdated list may show the removed id as one that has yet to start.
+        var isOutdated = answer.MayBeBehind && old is { Removed: true } && answer.Members.Any(member => member.Id == old.Member);
+        return IsAdmitted(answer) && !isOutdated;
+    }
+
     private bool IsAdmitted(PeerMessage.MemberListResponse answer)
     {
         if (answer.Wait.Length > 0)
@@ -75,7 +102,8 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
             _leaderSeen = host.Clock.GetTimestamp();
             if (answer.Wait != _wait)
             {
-                log.Warning("this member waits to be admitted: {0}", _wait = answer.Wait);
+                _wait = answer.Wait;
+                log.Warning("this member waits to be admitted: {0}", _wait);
             }
         }
         else if (host.Clock.GetElapsedTime(_leaderSeen) >= PeerQuestions.JoinTimeout)

@@ -1,9 +1,9 @@
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
+using Kv.Actors.ZooKeeperTree;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 

@@ -36,7 +36,7 @@ internal static class HealthScenario
         targets.IsHealthy = static _ => false;
         consul.ExpectState("the dead member's checks are taken over", _takeover, static kv => RunningMembers(kv) == 2 && AllHave(kv, isHealthy: false));
         consul.ExpectState("the session ends with its check, and its lock is released", TimeSpan.FromSeconds(5), static kv =>
-            !Session.List(kv).Any() && KvEntry.Find(kv, "leader"u8) is { Meta.Session: "" });
+            !Session.List(kv).Any() && ConsulEntry.Find(kv, "leader"u8) is { Meta.Session: "" });
         var survivors = ObserveOwners(consul);
         Require(owners.All(owner => owner.Value == victim.Number || survivors[owner.Key] == owner.Value), "a check moved away from a running member");
 
@@ -51,7 +51,7 @@ internal static class HealthScenario
         victim.Leave();
         consul.Write("the check is removed", static adapter => adapter.ExternalServices.DeregisterAsync(adapter.Store.Member, "n1", "", "web-0"));
         consul.ExpectState("the session ends with its removed check", TimeSpan.FromSeconds(10), static kv =>
-            !Session.List(kv).Any() && KvEntry.Find(kv, "leader"u8) is { Meta.Session: "" });
+            !Session.List(kv).Any() && ConsulEntry.Find(kv, "leader"u8) is { Meta.Session: "" });
         return consul.World.Fingerprint.Value;
     }
 
@@ -106,7 +106,7 @@ internal static class HealthScenario
 
         async Task<AdapterError?> AcquireAsync(ConsulAdapter adapter)
         {
-            var request = KvRequest.Of(new KvOperation(KvOperation.Lock, [.. "leader"u8], Session: session.Id));
+            var request = KvRequest.Of(new ConsulOperation(ConsulOperation.Lock, [.. "leader"u8], Session: session.Id));
             var response = await adapter.Keys.WriteAsync(adapter.Store.Member, request);
             return response.Ok ? response.Value.Failures.FirstOrDefault()?.Error : response.Error;
         }

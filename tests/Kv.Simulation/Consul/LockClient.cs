@@ -40,10 +40,10 @@ internal sealed class LockClient(ConsulWorld consul, SimCaller client)
                 continue;
             }
 
-            await WriteAsync(KvOperation.Lock, (session.Behavior == Session.Deletes ? DeletedPrefix : "released/") + session.Id, session);
+            await WriteAsync(ConsulOperation.Lock, (session.Behavior == Session.Deletes ? DeletedPrefix : "released/") + session.Id, session);
             for (var attempts = 0; attempts < 8 && await RenewAsync(session); attempts++)
             {
-                if (await WriteAsync(KvOperation.Lock, SharedKey, session))
+                if (await WriteAsync(ConsulOperation.Lock, SharedKey, session))
                 {
                     await HoldAsync(session);
                     break;
@@ -84,7 +84,7 @@ internal sealed class LockClient(ConsulWorld consul, SimCaller client)
                 break;
             default:
                 Tenures.Add(new LockTenure(session.Id, from, until, TimeSpan.Zero));
-                await WriteAsync(KvOperation.Unlock, SharedKey, session);
+                await WriteAsync(ConsulOperation.Unlock, SharedKey, session);
                 break;
         }
     }
@@ -147,7 +147,7 @@ internal sealed class LockClient(ConsulWorld consul, SimCaller client)
     /// <returns>Whether the operation is known to have succeeded.</returns>
     private async Task<bool> WriteAsync(string verb, string key, Session session)
     {
-        var request = KvRequest.Of(new KvOperation(verb, Encoding.UTF8.GetBytes(key), Session: session.Id));
+        var request = KvRequest.Of(new ConsulOperation(verb, Encoding.UTF8.GetBytes(key), Session: session.Id));
         return await consul.CallAsync(client, adapter => adapter.Keys.WriteAsync(adapter.Store.Member, request)) is { Value.Value.Succeeded: true };
     }
 

@@ -39,7 +39,7 @@ internal static class LockScenario
 
         async Task DeleteAsync()
         {
-            var request = KvRequest.Of(new KvOperation(KvOperation.Delete, Encoding.UTF8.GetBytes(LockClient.SharedKey)));
+            var request = KvRequest.Of(new ConsulOperation(ConsulOperation.Delete, Encoding.UTF8.GetBytes(LockClient.SharedKey)));
             while (consul.Now < end)
             {
                 await consul.CallAsync(client, adapter => adapter.Keys.WriteAsync(adapter.Store.Member, request));
@@ -50,6 +50,6 @@ internal static class LockScenario
 
     private static bool IsEverythingReleased(MvccRoot kv) =>
         ((byte[][])[ConsulKeys.Session, ConsulKeys.Lock, ConsulKeys.Delay]).All(prefix => kv.Count(KeyRange.Prefix(prefix)) == 0)
-        && KvEntry.List(kv, Encoding.UTF8.GetBytes(LockClient.DeletedPrefix)).Count == 0
+        && ConsulEntry.List(kv, Encoding.UTF8.GetBytes(LockClient.DeletedPrefix)).Count == 0
         && kv.Find(KeyRange.Prefix(ConsulKeys.Meta), static meta => KvMeta.Read(meta.ReadValue()).Session.Length > 0) is null;
 }

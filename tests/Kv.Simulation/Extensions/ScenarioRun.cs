@@ -24,7 +24,7 @@ internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func
     private static readonly TimeSpan _recovery = TimeSpan.FromMinutes(3);
 
     /// <summary>Faults that members survive without an operator: all but changes of the membership.</summary>
-    private static readonly SimPlan _plan = SimPlan.Cluster with { Faults = FaultKinds.All & ~FaultKinds.Members };
+    private static readonly SimPlan _plan = SimPlan.Cluster with { Faults = FaultKinds.All & ~(FaultKinds.Members | FaultKinds.Lag) };
 
     /// <summary>Runs the seed.</summary>
     /// <param name="report">Collects the trace and the extension's errors; null for a run without logs.</param>

@@ -132,7 +132,7 @@ internal sealed class FaultInjector
         if (kinds.HasFlag(FaultKinds.Backup))
         {
             var bucket = _bucket = new BucketFaults(world, random, Count);
-            _makers.AddRange([(16, bucket.Disturb), (1, bucket.OverflowBuffers), (1, _ => bucket.ChangeKey())]);
+            _makers.AddRange([(16, bucket.Disturb), (1, bucket.OverflowBuffers), (1, _ => bucket.ChangeKey()), (6, _ => bucket.DamageUpload())]);
         }
 
         if (kinds.HasFlag(FaultKinds.Accidents))

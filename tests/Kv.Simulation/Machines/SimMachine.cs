@@ -465,7 +465,7 @@ internal sealed class SimMachine
             var node = await KvNode.StartAsync(World.Setup.HoconOf(process), new NodeMetrics(new MetricsRegistry()), new HostServices
             {
                 Disk = FileSystem ?? World.Bucket?.FileSystemOf(this) ?? Disk,
-                OpenObjectStore = World.Bucket is { } bucket ? _ => new SimBucketClient(bucket, process) : null,
+                OpenObjectStore = World.Bucket is { } bucket ? _ => bucket.Open(process) : null,
                 Clock = Clock,
                 Executor = new SimWorkers(process),
                 Inspect = core => process.Raft = core,

@@ -1,7 +1,7 @@
 using System.Text;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Simulation.ZooKeeper;
 

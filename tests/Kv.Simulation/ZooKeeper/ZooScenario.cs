@@ -1,9 +1,9 @@
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Adapters.ZooKeeper;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Model;
 using Kv.Actors.Replication;
+using Kv.Actors.ZooKeeperTree;
 using Kv.Simulation.Clients;
 using Kv.Simulation.Machines;
 

@@ -30,9 +30,17 @@ public sealed class LineageTests
     }
 
     [Fact]
+    public void A_fork_adds_its_index_and_times_to_the_released_fields()
+    {
+        var lineage = _restoring.Replacing(_first, new LineageFork(0x5c, 1234) { Index = 2000, Time = 7, ServedAt = 5 });
+        Assert.EndsWith("""{"lineage":"000000000000005c","revision":1234,"index":2000,"time":7,"servedAt":5}]}""", lineage.ToJson(), StringComparison.Ordinal);
+        Assert.Equal(lineage, LineageJson.Parse(lineage.ToJson()));
+    }
+
+    [Fact]
     public void Damaged_json_is_read_or_refused_as_json()
     {
-        var (random, json) = (new Prng(1), (_restoring with { Id = 0x9e, Forks = [(0x5c, 1234)] }).ToJson());
+        var (random, json) = (new Prng(1), (_restoring with { Id = 0x9e, Forks = [new LineageFork(0x5c, 1234) { Index = 7, Time = 9 }] }).ToJson());
         const string Letters = "{}[]\",:-0159aefx\\ ";
         var refused = 0;
         for (var i = 0; i < 5000; i++)
