@@ -14,7 +14,6 @@ internal sealed class CompactionHashQueue
 
     /// <summary>Adds a compaction, replacing any that is waiting.</summary>
     /// <param name="before">The state just before the compaction was recorded.</param>
-    /// <param name="revision">The compaction's revision.</param>
     public void Add(MvccRoot before, long revision) => _next = new PendingHash(before, revision);
 
     /// <summary>Takes the next hash to compute; null while one is computed, or when there is none.</summary>
@@ -36,5 +35,4 @@ internal sealed class CompactionHashQueue
 
 /// <summary>A hash that has yet to be computed.</summary>
 /// <param name="Before">The state just before the compaction was recorded.</param>
-/// <param name="Revision">The compaction's revision.</param>
 internal sealed record PendingHash(MvccRoot Before, long Revision);

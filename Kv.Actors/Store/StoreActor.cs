@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime;
 using Akka.Actor;
 using Akka.Event;
@@ -117,18 +118,35 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     {
         _setup.Member.Checkpoints.DropPreload();
         var started = _setup.Shared.Clock.GetTimestamp();
-        var lap = started;
-        long bytes = 0;
         _isRecovery = batch.IsRecovery;
-        var entries = batch.Entries;
         var listeners = _setup.Member.ModuleListeners.Current;
         _machine.IsObserved = !listeners.IsEmpty;
+
+        var (entries, bytes) = ApplyEntries(batch.Entries, started);
+        var changes = Publish(entries.LastIndex);
+        NotifyListeners(listeners);
+        ReportProgress(entries.LastIndex, bytes);
+        Answer();
+        RaiseAlarmIfSpaceExceeded(entries.LastIndex);
+        if (_machine.Store.IsCompacting)
+        {
+            StartCompaction();
+        }
+
+        RecordDuration(entries, started);
+        _collector?.AfterBatch(_machine.Store.Stats.Keys, Math.Max(changes, entries.Count) + _setup.Member.Waiting.Count);
+        return entries.Count;
+    }
+
+    /// <summary>Applies entries to the state machine until the turn ends. Readers see no change yet.</summary>
+    /// <returns>The entries that were applied, and their size.</returns>
+    private (LogSlice Entries, long Bytes) ApplyEntries(LogSlice entries, long started)
+    {
+        var lap = started;
+        long bytes = 0;
         var backup = _setup.Member.AppliedLog;
         var time = backup is null ? 0 : _setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-
-        // A salvage publishes each write, because the next one may need a lost value and stop the node.
-        var isSalvage = _setup.Member.Checkpoints.Segments.Lost is { IsSalvage: true };
-        foreach (var entry in batch.Entries)
+        foreach (var entry in entries)
         {
             bytes += entry.Size;
             _appliedTerm = entry.Term;
@@ -144,47 +162,58 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
             else if (!entry.Data.IsEmpty)
             {
                 lap = ApplyRequest(entry, lap);
-                endsTurn = isSalvage || (!_isRecovery && _spent + _setup.Shared.Clock.GetElapsedTime(started, lap) >= _setup.Limits.ApplyTurn);
+                var isOutOfTime = !_isRecovery && _spent + _setup.Shared.Clock.GetElapsedTime(started, lap) >= _setup.Limits.ApplyTurn;
+                endsTurn = isOutOfTime || _setup.Limits.PublishesEachWrite;
             }
 
             backup?.Add(entry, _machine.Store.CurrentRevision, time);
             if (endsTurn)
             {
-                entries = batch.Entries.Slice(0, (int)(entry.Index - batch.Entries.FirstIndex) + 1);
-                break;
+                var count = (int)(entry.Index - entries.FirstIndex) + 1;
+                return (entries.Slice(0, count), bytes);
             }
         }
 
-        var changes = Publish(entries.LastIndex);
+        return (entries, bytes);
+    }
+
+    private void NotifyListeners(ImmutableList<IModuleListener> listeners)
+    {
         var events = _machine.TakeModuleEvents();
         for (var i = 0; i < listeners.Count; i++)
         {
             listeners[i].Applied(_machine.Root, events);
         }
+    }
 
-        _setup.Member.Checkpoints.Applied(_machine.Root, bytes, isReplay: !IsNew(entries.LastIndex), _setup.Shared.Executor);
+    /// <summary>Reports applied entries to the checkpoint store, and then to Raft or, during recovery, to the replay throttle.</summary>
+    private void ReportProgress(ulong lastIndex, long bytes)
+    {
+        _setup.Member.Checkpoints.Applied(_machine.Root, bytes, isReplay: !IsNew(lastIndex), _setup.Shared.Executor);
         _unreportedBytes += bytes;
-        if (batch.IsRecovery)
+        if (_isRecovery)
         {
-            _replayThrottle?.Applied(entries.LastIndex);
+            _replayThrottle?.Applied(lastIndex);
         }
         else
         {
             ReportApplied();
         }
+    }
 
-        Answer();
-        if (_machine.TakeSpaceExceeded() && IsNew(entries.LastIndex))          // a replay must not raise it again: it may have been disarmed since
+    private void RaiseAlarmIfSpaceExceeded(ulong lastIndex)
+    {
+        var isExceeded = _machine.TakeSpaceExceeded();
+        if (isExceeded && IsNew(lastIndex))                    // a replay must not raise it again: it may have been disarmed since
         {
             _log.Warning("message exceeded backend quota; raising alarm", [("db-size-bytes", _machine.Store.Stats.SizeBytes)]);
             _setup.RaiseNoSpace();
         }
+    }
 
-        if (_machine.Store.IsCompacting)
-        {
-            StartCompaction();
-        }
-
+    /// <summary>Charges the time of a batch to the current turn, and logs the batch if it was slow.</summary>
+    private void RecordDuration(LogSlice entries, long started)
+    {
         var took = _setup.Shared.Clock.GetElapsedTime(started);
         _spent += _isRecovery ? TimeSpan.Zero : took;          // during recovery there are no heartbeats to delay
         if (took > _setup.Limits.SlowApply)
@@ -194,9 +223,6 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         }
 
         _slowest = null;
-
-        _collector?.AfterBatch(_machine.Store.Stats.Keys, Math.Max(changes, entries.Count) + _setup.Member.Waiting.Count);
-        return entries.Count;
     }
 
     /// <summary>Whether an entry was committed after this member started.</summary>

@@ -5,7 +5,6 @@ using Kv.Actors.Auth;
 namespace Kv.Actors.Replication;
 
 /// <summary>The parameters of a <see cref="StoreActor"/>.</summary>
-/// <param name="Member">This member's state.</param>
 /// <param name="Shared">Clock, executor and metrics.</param>
 /// <param name="Limits">Times and sizes.</param>
 internal sealed record StoreActorSetup(MemberState Member, SharedServices Shared, StoreLimits Limits)

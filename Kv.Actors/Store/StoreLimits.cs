@@ -5,4 +5,8 @@ namespace Kv.Actors.Replication;
 /// <param name="CompactPause">Wait between two such steps; zero is none.</param>
 /// <param name="SlowApply">A turn that takes longer than this is logged.</param>
 /// <param name="ApplyTurn">The length of a turn; applying then continues in another turn.</param>
-internal sealed record StoreLimits(int CompactStepRecords, TimeSpan CompactPause, TimeSpan SlowApply, TimeSpan ApplyTurn);
+internal sealed record StoreLimits(int CompactStepRecords, TimeSpan CompactPause, TimeSpan SlowApply, TimeSpan ApplyTurn)
+{
+    /// <summary>Whether each write is published by itself. A salvage needs that, because the next write may need a lost value and stop the node.</summary>
+    public bool PublishesEachWrite { get; init; }
+}

@@ -160,8 +160,8 @@ public static class CheckpointFile
     /// <remarks>Checkpoints with the same number are kept, and sort as older ones even if the clock was set back.</remarks>
     internal static string WriteManifest(IDisk disk, string directory, CheckpointInfo info, Action<BoltWriter> content, Action<IDiskFile>? sync = null)
     {
-        var timestamp = List(disk, directory, info.PersistenceId).Where(other => other.SequenceNr == info.SequenceNr)
-            .Select(static other => other.Timestamp + 1).Append(info.Timestamp).Max();
+        var sameSequenceNr = List(disk, directory, info.PersistenceId).Where(other => other.SequenceNr == info.SequenceNr);
+        var timestamp = sameSequenceNr.Select(static other => other.Timestamp + 1).Append(info.Timestamp).Max();
         return Write(disk, directory, info with { Timestamp = timestamp }, ManifestSuffix, content, payload: null, sync);
     }
 
@@ -293,8 +293,8 @@ public static class CheckpointFile
     public static byte[] Payload(OpenCheckpoint checkpoint)
     {
         var bucket = checkpoint.Reader.Bucket(Encoding.UTF8.GetBytes(PayloadBucket));
-        return (bucket is null ? null : checkpoint.Reader.Get(bucket, "payload"u8))
-            ?? throw new DamagedFileException(checkpoint.Path, 0, "its payload is missing");
+        var payload = bucket is null ? null : checkpoint.Reader.Get(bucket, "payload"u8);
+        return payload ?? throw new DamagedFileException(checkpoint.Path, 0, "its payload is missing");
     }
 
     /// <summary>Deletes a checkpoint durably.</summary>
@@ -341,7 +341,8 @@ public static class CheckpointFile
         }
 
         var trailer = new byte[TrailerBytes];
-        if (file.Read(trailer, length) < TrailerBytes || !Hash(file, length).AsSpan().SequenceEqual(trailer))
+        var read = file.Read(trailer, length);
+        if (read < TrailerBytes || !Hash(file, length).AsSpan().SequenceEqual(trailer))
         {
             throw new DamagedFileException(file.Path, length, "the SHA-256 at its end does not match its content");
         }

@@ -65,7 +65,8 @@ public sealed class OutgoingSnapshotFile
             stream.Flush();
             var tail = new byte[SnapshotFile.TailBytes];
             var head = tail.AsSpan(0, SnapshotFile.HeadBytes);
-            if (_file.Read(head, 0) < head.Length)
+            var read = _file.Read(head, 0);
+            if (read < head.Length)
             {
                 throw new DamagedFileException(Path, 0, "it does not hold the data that was written");
             }
@@ -86,15 +87,15 @@ public sealed class OutgoingSnapshotFile
     public byte[] Read(long offset, int bytes)
     {
         var data = GC.AllocateUninitializedArray<byte>(bytes);
-        return _file.Read(data, offset + SnapshotFile.HeadBytes) == bytes
-            ? data
-            : throw new DamagedFileException(Path, offset, "the file ends before it should");
+        var read = _file.Read(data, offset + SnapshotFile.HeadBytes);
+        return read == bytes ? data : throw new DamagedFileException(Path, offset, "the file ends before it should");
     }
 
     /// <summary>Releases the file on behalf of the reader or the writer; it is closed when both have done so.</summary>
     public void Release()
     {
-        if (Interlocked.Decrement(ref _holders) == 0)
+        var holders = Interlocked.Decrement(ref _holders);
+        if (holders == 0)
         {
             _file.Dispose();
         }

@@ -105,7 +105,8 @@ public static class SnapshotFile
         var crc = Checksum(file, 0, HeadBytes, body);
         crc = Checksum(file, crc, 0, HeadBytes);
         Span<byte> checksum = stackalloc byte[ChecksumBytes];
-        if (file.Read(checksum, HeadBytes + body) < checksum.Length || BinaryPrimitives.ReadUInt32LittleEndian(checksum) != crc)
+        var read = file.Read(checksum, HeadBytes + body);
+        if (read < checksum.Length || BinaryPrimitives.ReadUInt32LittleEndian(checksum) != crc)
         {
             throw new DamagedFileException(file.Path, HeadBytes + body, "the CRC-32C at its end does not match its content");
         }

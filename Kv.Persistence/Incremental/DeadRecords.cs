@@ -17,18 +17,25 @@ internal sealed record DeadRecords(byte[] Encoded, int Count, long Weight)
 
     /// <summary>Adds records. O(all records).</summary>
     /// <param name="added">Records that are not listed yet, in ascending order.</param>
-    /// <param name="weight">Their weight.</param>
     public DeadRecords With(ReadOnlySpan<RecordId> added, long weight)
     {
         var merged = new ArrayBufferWriter<byte>(Encoded.Length + (2 * added.Length) + 16);
-        var (listed, next, previous) = (new Cursor(Encoded), 0, 0L);
+        var listed = new Cursor(Encoded);
+        var next = 0;
+        var previous = 0L;
         while (!listed.IsAtEnd || next < added.Length)
         {
             var isListed = next == added.Length || (!listed.IsAtEnd && listed.Current.CompareTo(added[next]) < 0);
-            var id = isListed ? listed.Current : added[next++];
+            RecordId id;
             if (isListed)
             {
+                id = listed.Current;
                 listed.Advance();
+            }
+            else
+            {
+                id = added[next];
+                next++;
             }
 
             Varint.Write(merged, id, previous);

@@ -28,7 +28,10 @@ internal static class FallbackCheckpoint
         var segments = files.TryReadManifest(newest.Path) ?? throw new DamagedFileException(newest.Path, 0, "it cannot be read");
         var older = all is [_, { HasSegments: true } second, ..] ? files.TryReadManifest(second.Path) : null;
         var shared = (older ?? []).Select(static segment => segment.Name).ToHashSet();
-        if (older is not null && all[^1].SequenceNr == newest.SequenceNr && shared.SetEquals(segments.Select(static segment => segment.Name)))
+        var isReplaced = older is not null
+            && all[^1].SequenceNr == newest.SequenceNr
+            && shared.SetEquals(segments.Select(static segment => segment.Name));
+        if (isReplaced)
         {
             return true;
         }
@@ -41,7 +44,8 @@ internal static class FallbackCheckpoint
         }
 
         files.Sweep();                                         // the copy may need that space
-        Copy(files, newest.Path, CheckpointFile.ManifestPath(files.Path, new CheckpointInfo(persistenceId, newest.SequenceNr, newest.Timestamp + 1)));
+        var copy = new CheckpointInfo(persistenceId, newest.SequenceNr, newest.Timestamp + 1);
+        Copy(files, newest.Path, CheckpointFile.ManifestPath(files.Path, copy));
         return true;
     }
 
@@ -58,7 +62,8 @@ internal static class FallbackCheckpoint
 
     private static void Copy(SegmentDirectory files, string from, string to)
     {
-        var (disk, temporary) = (files.Disk, to + ".tmp");
+        var disk = files.Disk;
+        var temporary = to + ".tmp";
         try
         {
             using (var source = disk.Open(from, DiskOpen.Read))

@@ -7,7 +7,6 @@ namespace Kv.Persistence.Incremental;
 internal interface IManifestSource
 {
     /// <summary>Writes the segments that the manifest needs and that do not exist yet. They are durable when this returns.</summary>
-    /// <param name="sync">Syncs a file.</param>
     /// <param name="log">Takes a message for the operator.</param>
     void WriteSegments(Action<IDiskFile> sync, Action<string> log);
 

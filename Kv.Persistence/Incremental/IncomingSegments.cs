@@ -39,8 +39,11 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
     /// <exception cref="IOException">The disk is full or failing, or files have arrived damaged three times.</exception>
     public void Append(ReadOnlySpan<byte> chunk)
     {
+        var start = Offset;
+        var failuresBefore = _failures;
+
         // After a wrong checksum the rest is sent again, because this chunk may be the damaged one.
-        for (var (start, failures) = (Offset, _failures); _failures == failures && Offset < start + chunk.Length && !IsComplete;)
+        while (_failures == failuresBefore && Offset < start + chunk.Length && !IsComplete)
         {
             var rest = chunk[(int)(Offset - start)..];
             if (Offset < _length.Length)
@@ -109,7 +112,12 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
         {
             var bytes = BinaryPrimitives.ReadInt32LittleEndian(_length);
             DeleteIfExists(ManifestTemporary);
-            _range = (Offset, Offset + (bytes > 0 ? bytes : throw new IOException($"the snapshot's manifest has {bytes} bytes")));
+            if (bytes <= 0)
+            {
+                throw new IOException($"the snapshot's manifest has {bytes} bytes");
+            }
+
+            _range = (Offset, Offset + bytes);
             _file = _disk.Open(ManifestTemporary, DiskOpen.Create);
             return;
         }
@@ -118,7 +126,8 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
         _range = (Offset, Offset + segment.Bytes);
         if (_disk.FileExists(directory.PathOf(segment)) && FindDamage(directory.PathOf(segment), segment) is null)
         {
-            (Offset, _next) = (_range.End, _next + 1);
+            Offset = _range.End;
+            _next += 1;
             return;
         }
 
@@ -132,7 +141,8 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
     private void Write(IDiskFile file, ReadOnlySpan<byte> bytes)
     {
         file.Write(bytes, Offset - _range.Start);
-        (Offset, _unsynced) = (Offset + bytes.Length, _unsynced + bytes.Length);
+        Offset += bytes.Length;
+        _unsynced += bytes.Length;
         if (_unsynced >= SyncBytes || Offset == _range.End)
         {
             file.Sync();
@@ -146,14 +156,16 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
 
         file.Dispose();
         _file = null;
-        if ((_segments is null ? EndManifest() : EndSegment(_segments[_next])) is not { } damage)
+        var damage = _segments is null ? EndManifest() : EndSegment(_segments[_next]);
+        if (damage is null)
         {
             return;
         }
 
         _disk.Delete(damage.Path);
         Offset = _segments is null ? 0 : _range.Start;         // the manifest's length has no checksum of its own
-        if (++_failures >= MaxFailures)
+        _failures++;
+        if (_failures >= MaxFailures)
         {
             throw damage;
         }
@@ -187,7 +199,8 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
         var missingBytes = segments.Where(segment => !_disk.FileExists(directory.PathOf(segment))).Sum(static segment => segment.Bytes);
         _isRefused = true;                                     // unless the call returns
         admit(manifest, missingBytes);
-        (_segments, _isRefused) = (segments, false);
+        _segments = segments;
+        _isRefused = false;
         return null;
     }
 

@@ -23,20 +23,22 @@ internal sealed class OutgoingSegments : IDisposable
 
     /// <summary>Opens the files.</summary>
     /// <param name="directory">The directory of the segments.</param>
-    /// <param name="manifest">The manifest's file.</param>
     /// <param name="segments">The segments that it lists.</param>
     /// <exception cref="IOException">A file is missing, or the disk is failing.</exception>
     public OutgoingSegments(SegmentDirectory directory, IDiskFile manifest, List<SegmentInfo> segments)
     {
-        (_head, _segments) = (new byte[LengthBytes + manifest.Length], segments);
-        BinaryPrimitives.WriteInt32LittleEndian(_head, manifest.Read(_head.AsSpan(LengthBytes), 0));
+        _head = new byte[LengthBytes + manifest.Length];
+        _segments = segments;
+        var manifestBytes = manifest.Read(_head.AsSpan(LengthBytes), 0);
+        BinaryPrimitives.WriteInt32LittleEndian(_head, manifestBytes);
         Bytes = _head.Length;
         try
         {
             foreach (var segment in segments)
             {
                 _files.Add(directory.Open(segment));
-                _ends.Add(Bytes += segment.Bytes);
+                Bytes += segment.Bytes;
+                _ends.Add(Bytes);
             }
         }
         catch

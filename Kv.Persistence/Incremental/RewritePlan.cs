@@ -21,12 +21,14 @@ internal sealed record RewritePlan(IReadOnlySet<int> Chosen, bool IsShort, bool 
     /// <param name="isShort">Whether the disk is nearly full.</param>
     public static RewritePlan For(SegmentPlanner planner, List<SegmentInfo> segments, long addedWeight, long room, bool isShort)
     {
-        var (chosen, used) = (new HashSet<int>(), 0L);
+        var chosen = new HashSet<int>();
+        var used = 0L;
         var runs = planner.Choose(segments, addedWeight);
         foreach (var run in runs)
         {
             var (start, count) = run.GetOffsetAndLength(segments.Count);
-            isShort |= !TryChoose(start, count);
+            var fits = TryChoose(start, count);
+            isShort |= !fits;
         }
 
         var wasteful = isShort ? SegmentPlanner.FindWasteful(segments) : [];

@@ -16,15 +16,12 @@ internal sealed class SegmentDirectory(IDisk disk, string directory)
     private readonly Lock _gate = new();
     private readonly HashSet<string> _unlisted = [];           // written by the checkpoint in progress, whose manifest does not exist yet
 
-    /// <summary>The disk.</summary>
     public IDisk Disk => disk;
 
-    /// <summary>Path of the directory.</summary>
     public string Path => directory;
 
     private string Temporary => $"{directory}/new{SnapshotCleanup.SegmentTemporary}";
 
-    /// <summary>Returns the path of a segment.</summary>
     public string PathOf(SegmentInfo segment) => $"{directory}/{segment.Name}";
 
     /// <summary>Returns the path of a segment that is being received.</summary>
@@ -95,7 +92,8 @@ internal sealed class SegmentDirectory(IDisk disk, string directory)
     {
         lock (_gate)
         {
-            var (names, listed) = (disk.List(directory), new HashSet<string>(_unlisted));
+            var names = disk.List(directory);
+            var listed = new HashSet<string>(_unlisted);
             foreach (var name in names.Where(CheckpointFile.IsManifest))
             {
                 if (TryReadManifest($"{directory}/{name}") is not { } segments)
@@ -111,7 +109,16 @@ internal sealed class SegmentDirectory(IDisk disk, string directory)
                 listed.UnionWith(segments.Select(static segment => segment.Name));
             }
 
-            return names.Where(name => SegmentOf(name) is { } segment && !listed.Contains(segment)).Sum(name => Delete($"{directory}/{name}"));
+            var deletedBytes = 0L;
+            foreach (var name in names)
+            {
+                if (SegmentOf(name) is { } segment && !listed.Contains(segment))
+                {
+                    deletedBytes += Delete($"{directory}/{name}");
+                }
+            }
+
+            return deletedBytes;
         }
     }
 
@@ -148,7 +155,6 @@ internal sealed class SegmentDirectory(IDisk disk, string directory)
     }
 
     /// <summary>Verifies the indexes of segments, and the values of those with a marker. The marker of an intact segment is deleted.</summary>
-    /// <param name="segments">The segments.</param>
     /// <param name="readsAllValues">Whether to verify the values of all segments.</param>
     /// <exception cref="DamagedFileException">A segment is damaged or missing.</exception>
     public void Verify(IEnumerable<SegmentInfo> segments, bool readsAllValues)

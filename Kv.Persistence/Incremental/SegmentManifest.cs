@@ -48,7 +48,8 @@ internal static class SegmentManifest
     /// <exception cref="DamagedFileException">It is missing or malformed.</exception>
     public static List<SegmentInfo> Read(BoltReader reader)
     {
-        var cursor = reader.Open(reader.Bucket(Bucket) ?? throw new DamagedFileException(reader.Name, 0, "its list of segments is missing"));
+        var bucket = reader.Bucket(Bucket) ?? throw new DamagedFileException(reader.Name, 0, "its list of segments is missing");
+        var cursor = reader.Open(bucket);
         var segments = new List<SegmentInfo>();
         try
         {
@@ -85,7 +86,8 @@ internal static class SegmentManifest
             IndexOffset: Varint.Read(value, ref at, MaxBytes),
             IndexBytes: (int)Varint.Read(value, ref at, Array.MaxLength),
             IndexChecksum: (uint)Varint.Read(value, ref at, uint.MaxValue));
-        var (count, weight) = ((int)Varint.Read(value, ref at, segment.Records), Varint.Read(value, ref at, segment.Weight));
+        var count = (int)Varint.Read(value, ref at, segment.Records);
+        var weight = Varint.Read(value, ref at, segment.Weight);
         return segment with { Dead = new DeadRecords(value[at..].ToArray(), count, weight) };
     }
 }

@@ -18,7 +18,11 @@ internal sealed class SegmentPlanner(long segmentBytes)
     public long SmallBytes => Math.Max(1, segmentBytes / SmallPart);
 
     /// <summary>Returns the weight at which each segment ends, so that records of a total weight are split evenly.</summary>
-    public long SplitWeight(long total) => (total / Math.Max(1, (total + (segmentBytes / 2)) / segmentBytes)) + 1;
+    public long SplitWeight(long total)
+    {
+        var segments = Math.Max(1, (total + (segmentBytes / 2)) / segmentBytes);
+        return (total / segments) + 1;
+    }
 
     /// <summary>Finds the segments that are worth a rewrite when space is short: an eighth or more is dead.</summary>
     /// <returns>Their positions, those with the largest dead part first.</returns>
@@ -40,7 +44,8 @@ internal sealed class SegmentPlanner(long segmentBytes)
         var left = BudgetFor(budget);
         for (var start = 0; start < segments.Count && left > 0; start++)
         {
-            var (end, hasSparse) = (start, false);
+            var end = start;
+            var hasSparse = false;
             for (; end < segments.Count && (IsSparse(segments[end]) || segments[end].LiveWeight < SmallBytes); end++)
             {
                 hasSparse |= IsSparse(segments[end]);

@@ -33,8 +33,13 @@ internal sealed class SegmentReader
     /// <exception cref="DamagedFileException">The file does not match the description.</exception>
     public void Begin(IDiskFile file, SegmentInfo segment)
     {
-        (_file, _segment, _at, _live, _buffered) = (file, segment, 0, 0, default);
-        (Fields, ValueOffset) = (default, SegmentWriter.Header.Length);
+        _file = file;
+        _segment = segment;
+        _at = 0;
+        _live = 0;
+        _buffered = default;
+        Fields = default;
+        ValueOffset = SegmentWriter.Header.Length;
         if (file.Length != segment.Bytes)
         {
             throw new DamagedFileException(file.Path, Math.Min(file.Length, segment.Bytes), $"it has {file.Length} bytes instead of {segment.Bytes}");
@@ -126,7 +131,6 @@ internal sealed class SegmentReader
     }
 
     /// <summary>Verifies the index and all live values of a segment.</summary>
-    /// <param name="file">The segment's file.</param>
     /// <param name="segment">The manifest's description.</param>
     /// <param name="isLost">Selects the values that are known to be damaged, and are skipped.</param>
     /// <exception cref="DamagedFileException">The file does not match the description.</exception>
@@ -148,7 +152,8 @@ internal sealed class SegmentReader
     {
         try
         {
-            if (file.Read(target, offset) < target.Length)
+            var read = file.Read(target, offset);
+            if (read < target.Length)
             {
                 throw new DamagedFileException(file.Path, offset, "the file ends before the segment does");
             }
@@ -161,7 +166,8 @@ internal sealed class SegmentReader
 
     private void Parse(ReadOnlySpan<byte> index)
     {
-        var (at, previous) = (_at, Fields);
+        var at = _at;
+        var previous = Fields;
         var id = Varint.ReadId(index, ref at, previous.Id.Main);
         var keyLength = (int)Varint.Read(index, ref at, index.Length - at - 1);
         if (keyLength == 0 || keyLength > index.Length - at || id.CompareTo(previous.Id) <= 0)
@@ -169,22 +175,27 @@ internal sealed class SegmentReader
             throw new InvalidDataException($"record {id} has no key, or is out of order");
         }
 
-        (_key, ValueOffset) = ((at, keyLength), ValueOffset + previous.ValueLength);
+        _key = (at, keyLength);
+        ValueOffset += previous.ValueLength;
         at += keyLength;
         var version = Varint.Read(index, ref at, long.MaxValue);
         if (version == 0)
         {
-            (Fields, _at) = (new RecordFields(id, 0, 0, 0, 0, 0), at);
+            Fields = new RecordFields(id, 0, 0, 0, 0, 0);
+            _at = at;
             return;
         }
 
-        var (create, lease) = (id.Main - (long)Varint.Read(index, ref at), (long)Varint.Read(index, ref at));
+        var create = id.Main - (long)Varint.Read(index, ref at);
+        var lease = (long)Varint.Read(index, ref at);
         var length = (int)Varint.Read(index, ref at, Math.Min(Array.MaxLength, _segment.IndexOffset - ValueOffset));
         if (index.Length - at < sizeof(uint))
         {
             throw new InvalidDataException($"record {id} is incomplete");
         }
 
-        (Fields, _at) = (new RecordFields(id, create, version, lease, length, BinaryPrimitives.ReadUInt32LittleEndian(index[at..])), at + sizeof(uint));
+        var checksum = BinaryPrimitives.ReadUInt32LittleEndian(index[at..]);
+        Fields = new RecordFields(id, create, version, lease, length, checksum);
+        _at = at + sizeof(uint);
     }
 }

@@ -30,7 +30,10 @@ internal sealed class SegmentWriter : IDisposable
     /// <param name="index">A buffer for the index, which successive writers may share.</param>
     public SegmentWriter(IDiskFile file, Action<IDiskFile> sync, ArrayBufferWriter<byte> index)
     {
-        (_file, _sync, _index, _stream) = (file, sync, index, new SteadilySyncedStream(file, sync));
+        _file = file;
+        _sync = sync;
+        _index = index;
+        _stream = new SteadilySyncedStream(file, sync);
         _index.ResetWrittenCount();
         _stream.Write(Header);
     }
@@ -39,7 +42,6 @@ internal sealed class SegmentWriter : IDisposable
     public static ReadOnlySpan<byte> Header => "kvseg\0\0\u0001"u8;
 
     /// <summary>Adds a record with a higher revision than the previous one.</summary>
-    /// <param name="key">Its key.</param>
     /// <param name="fields">Its other fields.</param>
     /// <param name="value">Its value, which <paramref name="fields"/> describes.</param>
     /// <param name="weight">Its part of <see cref="SegmentInfo.Weight"/>.</param>
@@ -64,8 +66,14 @@ internal sealed class SegmentWriter : IDisposable
             _stream.Write(value);
         }
 
-        _first = _records++ == 0 ? fields.Id : _first;
-        (_last, _weight) = (fields.Id, _weight + weight);
+        if (_records == 0)
+        {
+            _first = fields.Id;
+        }
+
+        _records++;
+        _last = fields.Id;
+        _weight += weight;
     }
 
     /// <summary>Writes the index. The content is durable when this returns.</summary>

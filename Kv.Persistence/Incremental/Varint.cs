@@ -54,14 +54,19 @@ internal static class Varint
 
     /// <summary>Reads a number from 0 to <paramref name="max"/>.</summary>
     /// <exception cref="InvalidDataException">It is malformed or larger.</exception>
-    public static long Read(ReadOnlySpan<byte> bytes, ref int at, long max) =>
-        Read(bytes, ref at) is var value && value <= (ulong)Math.Max(0, max) ? (long)value : throw new InvalidDataException($"{value} is above {max}");
+    public static long Read(ReadOnlySpan<byte> bytes, ref int at, long max)
+    {
+        var value = Read(bytes, ref at);
+        return value <= (ulong)Math.Max(0, max) ? (long)value : throw new InvalidDataException($"{value} is above {max}");
+    }
 
     /// <summary>Reads a revision.</summary>
     /// <exception cref="InvalidDataException">It is malformed.</exception>
     public static RecordId ReadId(ReadOnlySpan<byte> bytes, ref int at, long previousMain)
     {
         var step = Read(bytes, ref at);
-        return new RecordId(previousMain + (long)(step >> 1), (step & 1) == 0 ? 0 : (int)Read(bytes, ref at, int.MaxValue));
+        var hasSub = (step & 1) != 0;
+        var sub = hasSub ? (int)Read(bytes, ref at, int.MaxValue) : 0;
+        return new RecordId(previousMain + (long)(step >> 1), sub);
     }
 }

@@ -221,7 +221,12 @@ public sealed partial class PhysicalDisk : IDisk
         }
 
         var (born, inode) = Statx.ReadIdentity(path);
-        return born != 0 ? new FileIdentity(born, 0) : new FileIdentity(0, HasLastingInodes(path) ? inode : 0);
+        if (born != 0)
+        {
+            return new FileIdentity(born, 0);
+        }
+
+        return new FileIdentity(0, HasLastingInodes(path) ? inode : 0);
     }
 
     /// <inheritdoc/>

@@ -10,11 +10,20 @@ public abstract class StorageException : IOException
 }
 
 /// <summary>Thrown when the device or the quota has no space left.</summary>
-public sealed class DiskFullException(string path, Exception? inner = null)
-    : StorageException($"no space left on the device that holds {path}: free some space, then start again", inner)
+public sealed class DiskFullException : StorageException
 {
+    /// <summary>Creates the exception for a file that could not be written.</summary>
+    public DiskFullException(string path, Exception? inner = null)
+        : this(path, advice: "", inner)
+    {
+    }
+
+    /// <summary>Creates the exception with further text at the end of its message.</summary>
+    internal DiskFullException(string path, string advice, Exception? inner)
+        : base($"no space left on the device that holds {path}: free some space, then start again{advice}", inner) => Path = path;
+
     /// <summary>Path of the file that could not be written.</summary>
-    public string Path { get; } = path;
+    public string Path { get; }
 }
 
 /// <summary>Thrown when another process uses the directory.</summary>

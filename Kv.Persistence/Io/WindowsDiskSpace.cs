@@ -20,7 +20,8 @@ internal static partial class WindowsDiskSpace
         }
 
         // A UNC name must end in a backslash.
-        return GetFreeSpace(Path.EndsInDirectorySeparator(directory) ? directory : directory + '\\', out var available, out var total, out _)
+        var terminated = Path.EndsInDirectorySeparator(directory) ? directory : directory + '\\';
+        return GetFreeSpace(terminated, out var available, out var total, out _)
             ? new DiskSpace(total, available)
             : throw new IOException($"the free space of {directory} cannot be read: {new Win32Exception(Marshal.GetLastPInvokeError()).Message}");
     }

@@ -80,9 +80,12 @@ abstract partial class PromptJournal : AsyncWriteJournal
             var refusal = rejected?[at++];
             foreach (var representation in (IImmutableList<IPersistentRepresentation>)events.Payload)
             {
-                object answer = failure is not null ? new WriteMessageFailure(representation, failure, instance)
-                    : refusal is not null ? new WriteMessageRejected(representation, refusal, instance)
-                    : new WriteMessageSuccess(representation, instance);
+                object answer = (failure, refusal) switch
+                {
+                    ({ } cause, _) => new WriteMessageFailure(representation, cause, instance),
+                    (_, { } cause) => new WriteMessageRejected(representation, cause, instance),
+                    _ => new WriteMessageSuccess(representation, instance),
+                };
                 actor.Tell(answer, representation.Sender);
             }
         }

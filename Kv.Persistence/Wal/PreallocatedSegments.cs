@@ -11,6 +11,9 @@ namespace Kv.Persistence.Wal;
 /// </remarks>
 internal sealed class PreallocatedSegments(IDisk disk, string directory, long segmentBytes)
 {
+    /// <summary>Room for the small files that a start writes, and for the file system's own records.</summary>
+    private const long OtherFilesBytes = 1 << 20;
+
     private readonly Lock _lock = new();
     private long _ready;          // sequence of the spare on disk, 0 for none
     private long _readyBytes;
@@ -90,10 +93,11 @@ internal sealed class PreallocatedSegments(IDisk disk, string directory, long se
             file.Sync();
             file.DropCache();       // the zeros are never read
         }
-        catch (DiskFullException) when (disk.FileExists(temporary))
+        catch (DiskFullException full) when (disk.FileExists(temporary))
         {
             disk.Delete(temporary); // it would keep its blocks, which the current segment may need
-            throw;
+            var advice = FreeSpaceAdvice.For(bytes + OtherFilesBytes, disk.Space(directory));
+            throw new DiskFullException(full.Path, $". {advice}", full);
         }
 
         disk.Rename(temporary, WalDirectory.SparePath(directory, sequence));

@@ -74,7 +74,6 @@ internal sealed class WalSegment : IDisposable
     public void Seek(in WalPosition position) => Next = position;
 
     /// <summary>Reads and verifies the record at <see cref="Next"/> and moves past it.</summary>
-    /// <param name="position">Position of the record.</param>
     /// <param name="header">Header of the record; also set after <see cref="WalRead.BadPayload"/>.</param>
     /// <param name="payload">Valid until the next call.</param>
     public WalRead Read(out WalPosition position, out WalHeader header, out ReadOnlySpan<byte> payload)

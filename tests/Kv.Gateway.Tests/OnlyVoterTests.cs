@@ -3,6 +3,9 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using Grpc.Core;
 using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
 using Kv.Gateway.Tests.Services;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -40,15 +43,56 @@ public sealed class OnlyVoterTests
         });
     }
 
+    [Fact]
+    public async Task The_only_voter_refuses_no_write_for_an_alarm_that_a_learner_has_cleared()
+    {
+        await using var leader = await Member.StartAsync();
+        await using var learner = await leader.AddAsync(isLearner: true);
+        var alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace };
+        await leader.Maintenance.AlarmAsync(alarm);
+
+        Task<Outcome<PutResponse>> put;
+        using (leader.SuspendStore())
+        {
+            alarm.Action = AlarmRequest.Types.AlarmAction.Deactivate;
+            Assert.True((await learner.Node.ProposeAsync<AlarmResponse>(new InternalRaftRequest { Alarm = alarm })).Ok);
+            put = leader.Node.ProposeAsync<PutResponse>(new InternalRaftRequest { Put = new PutRequest { Key = NodeHost.B("key") } });
+        }
+
+        Assert.Equal(KvError.None, (await put).Error);
+    }
+
+    [Fact]
+    public async Task A_Consul_session_is_renewed_at_every_member_while_their_stores_are_busy()
+    {
+        await using var leader = await Member.StartAsync();
+        await using var learner = await leader.AddAsync(isLearner: true);
+        var session = await learner.CreateSessionAsync();
+        await leader.Node.Reads.LinearizableAsync(TestContext.Current.CancellationToken);
+
+        Task write;
+        using (leader.SuspendStore())
+        using (learner.SuspendStore())
+        {
+            var committed = leader.Node.Status.CommitIndex;
+            write = leader.Kv.PutAsync(new PutRequest { Key = NodeHost.B("key") }).ResponseAsync;
+            await Eventually.HoldsAsync(() => leader.Node.Status.CommitIndex > committed);
+
+            Assert.Equal(HttpStatusCode.OK, (await leader.ConsulAsync(HttpMethod.Put, $"/v1/session/renew/{session}")).Status);
+            Assert.Equal(HttpStatusCode.OK, (await learner.ConsulAsync(HttpMethod.Put, $"/v1/session/renew/{session}")).Status);
+            Assert.False(write.IsCompleted);
+        }
+
+        await write;
+    }
+
     /// <summary>Writes at the other member while the leader's store is suspended, and then asks the leader for these writes.</summary>
     private static async Task AssertCurrentAsync(Member leader, Member other, Func<Task> afterWrites)
     {
         await other.WriteAsync("old");
         await leader.Node.Reads.LinearizableAsync(TestContext.Current.CancellationToken);
         Task<(HttpStatusCode Status, string Body)> consistent, quorum, renewal;
-        var store = (IInternalActorRef)leader.Node.Actors.Store;
-        store.Suspend();
-        try
+        using (leader.SuspendStore())
         {
             await other.WriteAsync("new");
             var session = await other.CreateSessionAsync();
@@ -57,10 +101,6 @@ public sealed class OnlyVoterTests
             consistent = await BeginAsync(leader, () => leader.ConsulAsync(HttpMethod.Get, $"{ConsulKey}?consistent&raw"));
             quorum = await BeginAsync(leader, () => leader.V2Async(HttpMethod.Get, $"{V2Key}?quorum=true"));
             renewal = await BeginAsync(leader, () => leader.ConsulAsync(HttpMethod.Put, $"/v1/session/renew/{session}"));
-        }
-        finally
-        {
-            store.Resume();
         }
 
         var v2Value = (string?)JsonNode.Parse((await quorum).Body)!["node"]?["value"];
@@ -75,6 +115,11 @@ public sealed class OnlyVoterTests
         var call = send();
         await Eventually.HoldsAsync(() => call.IsCompleted || state.Waiters > waiters);
         return call;
+    }
+
+    private sealed class Suspension(IInternalActorRef actor) : IDisposable
+    {
+        public void Dispose() => actor.Resume();
     }
 
     /// <summary>A member with Consul's API and etcd's v2 API. Its election timeout is so long that the first member stays the leader.</summary>
@@ -105,6 +150,14 @@ public sealed class OnlyVoterTests
             var url = FreeUrl();
             await Cluster.MemberAddAsync(new() { PeerURLs = { url }, IsLearner = isLearner });
             return await StartAsync("second", url, $"first={PeerUrl},second={url}", "existing");
+        }
+
+        /// <summary>Stops the store from applying entries, until the result is disposed.</summary>
+        public Suspension SuspendStore()
+        {
+            var store = (IInternalActorRef)Node.Actors.Store;
+            store.Suspend();
+            return new Suspension(store);
         }
 
         public async Task WriteAsync(string value)

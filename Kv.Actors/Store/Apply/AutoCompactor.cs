@@ -39,7 +39,8 @@ internal sealed class AutoCompactor
     {
         _period = period;
         _keepRevisions = keepRevisions;
-        _interval = keepRevisions > 0 ? RevisionInterval : period < _longestInterval ? period : _longestInterval;
+        var periodicInterval = period < _longestInterval ? period : _longestInterval;
+        _interval = keepRevisions > 0 ? RevisionInterval : periodicInterval;
         _step = keepRevisions > 0 ? RevisionInterval : Longer(_interval / 10, TimeSpan.FromMilliseconds(1));
         _wait = keepRevisions > 0 ? TimeSpan.Zero : period;
         _sampleLimit = keepRevisions > 0 ? 0 : checked((int)(period / _step)) + 1;

@@ -8,7 +8,6 @@ namespace Kv.Actors.Apply;
 internal static class ConfChangeMapper
 {
     /// <summary>Converts a membership change to a Raft configuration change.</summary>
-    /// <param name="change">The membership change.</param>
     /// <param name="request">Identifies the waiting caller; 0 if there is none.</param>
     /// <exception cref="ArgumentException">It is <see cref="MemberChange.Unreadable"/>.</exception>
     public static ConfChange Encode(MemberChange change, RequestId request = default)

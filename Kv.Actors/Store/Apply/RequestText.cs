@@ -136,6 +136,14 @@ public static class RequestText
 
     private static string Upper(Enum value) => value.ToString().ToUpperInvariant();
 
-    private static string Snake(string name) =>
-        string.Concat(name.Select(static (letter, i) => char.IsUpper(letter) ? $"{(i == 0 ? "" : "_")}{char.ToLowerInvariant(letter)}" : letter.ToString()));
+    private static string Snake(string name) => string.Concat(name.Select(static (letter, i) =>
+    {
+        if (!char.IsUpper(letter))
+        {
+            return letter.ToString();
+        }
+
+        var separator = i == 0 ? "" : "_";
+        return $"{separator}{char.ToLowerInvariant(letter)}";
+    }));
 }

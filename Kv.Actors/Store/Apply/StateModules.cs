@@ -3,6 +3,7 @@ using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Apply;
 
@@ -10,7 +11,7 @@ namespace Kv.Actors.Apply;
 internal static class StateModules
 {
     /// <summary>All modules. The list does not depend on flags: every member and every restore must apply the same entries in the same way.</summary>
-    public static IStateModule[] All { get; } = [new Adapters.ZooKeeper.Tree.TreeModule()];
+    public static IStateModule[] All { get; } = [new TreeModule()];
 
     /// <summary>Whether a request could change the keys of a module. For a transaction, both branches count.</summary>
     /// <remarks>Deleting exactly the module's prefix is allowed. That is how an operator removes the module's data.</remarks>

@@ -23,8 +23,13 @@ public static class RequestAccess
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(request);
-        return !state.IsEnabled || request.Header is { Internal: true } ? KvError.None
-            : Check(state, request, request.Header is { } header ? new AuthCaller(header.User, header.AuthRevision) : AuthCaller.Anonymous, canWriteKeysOf);
+        if (!state.IsEnabled || request.Header is { Internal: true })
+        {
+            return KvError.None;
+        }
+
+        var caller = request.Header is { } header ? new AuthCaller(header.User, header.AuthRevision) : AuthCaller.Anonymous;
+        return Check(state, request, caller, canWriteKeysOf);
     }
 
     /// <summary>

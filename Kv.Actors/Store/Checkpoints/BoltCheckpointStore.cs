@@ -27,7 +27,8 @@ internal sealed class BoltCheckpointStore(IDisk disk, string directory, string p
     public StateMachine Load(OpenCheckpoint file, SnapshotMeta meta, StateMachine empty, BackgroundExecutor executor)
     {
         var source = new BoltBucketSource(file.Reader);
-        if (_preload?.TakeStore(file) is { } keys)
+        var keys = _preload?.TakeStore(file);
+        if (keys is not null)
         {
             var preloaded = empty.CreateEmpty(keys);
             preloaded.Restore(source, meta);

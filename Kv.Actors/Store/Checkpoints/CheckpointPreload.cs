@@ -24,7 +24,11 @@ internal sealed class CheckpointPreload
     private readonly string _path;
     private Task<IncrementalSnapshotLoader?>? _loaded;
 
-    private CheckpointPreload(string path, Task<IncrementalSnapshotLoader?> loaded) => (_path, _loaded) = (path, loaded);
+    private CheckpointPreload(string path, Task<IncrementalSnapshotLoader?> loaded)
+    {
+        _path = path;
+        _loaded = loaded;
+    }
 
     /// <summary>Begins to load the newest checkpoint.</summary>
     /// <param name="directory">The directory of checkpoints.</param>
@@ -34,13 +38,19 @@ internal sealed class CheckpointPreload
     /// <returns>Null if there is no checkpoint, if it is small, or if no thread is available.</returns>
     public static CheckpointPreload? Begin(IDisk disk, string directory, string persistenceId, ValuePlacement values, BackgroundExecutor executor)
     {
-        if (!executor.HasThreads || CheckpointFile.List(disk, directory, persistenceId) is not [{ IsCompressed: false } newest, ..]
-            || !IsLarge(disk, newest.Path))
+        if (!executor.HasThreads)
         {
             return null;
         }
 
-        return new CheckpointPreload(newest.Path, executor.Run("checkpoint load", () => Load(disk, newest.Path, values), CancellationToken.None));
+        var checkpoints = CheckpointFile.List(disk, directory, persistenceId);
+        if (checkpoints is not [{ IsCompressed: false } newest, ..] || !IsLarge(disk, newest.Path))
+        {
+            return null;
+        }
+
+        var loaded = executor.Run("checkpoint load", () => Load(disk, newest.Path, values), CancellationToken.None);
+        return new CheckpointPreload(newest.Path, loaded);
     }
 
     /// <summary>
@@ -52,7 +62,13 @@ internal sealed class CheckpointPreload
     {
         ArgumentNullException.ThrowIfNull(checkpoint);
         var loaded = Interlocked.Exchange(ref _loaded, null);
-        return checkpoint.Path == _path ? loaded?.GetAwaiter().GetResult()?.TakeStore(checkpoint.Reader) : null;
+        if (checkpoint.Path != _path)
+        {
+            return null;
+        }
+
+        var loader = loaded?.GetAwaiter().GetResult();
+        return loader?.TakeStore(checkpoint.Reader);
     }
 
     /// <summary>Drops the keys if recovery has not taken them.</summary>

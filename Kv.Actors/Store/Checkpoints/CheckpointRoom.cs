@@ -1,4 +1,3 @@
-using System.Globalization;
 using Kv.Persistence.Incremental;
 using Kv.Persistence.Io;
 
@@ -30,19 +29,15 @@ internal sealed class CheckpointRoom(SegmentDirectory files, string persistenceI
 
     /// <summary>Returns the sentence that tells the operator how much to free.</summary>
     /// <param name="neededBytes">The free space that is needed, without the log's next file.</param>
-    public string AskFor(long neededBytes)
-    {
-        var (wanted, free) = (neededBytes + LogFileBytes, files.Disk.Space(files.Path).FreeBytes);
-        var missing = wanted > free ? wanted - free : wanted;  // a quota may be exhausted although the disk has room
-        return string.Create(CultureInfo.InvariantCulture, $"Free {missing} bytes or more");
-    }
+    public string AskFor(long neededBytes) => FreeSpaceAdvice.For(neededBytes + LogFileBytes, files.Disk.Space(files.Path));
 
     /// <summary>Records a checkpoint that has succeeded, after the files that it made obsolete were deleted.</summary>
     /// <param name="isFreeing">Whether space is short, and the next checkpoint frees some or has more room.</param>
     /// <param name="neededBytes">The free space that the rewrites need for which it had no room; 0 if there are none.</param>
     public void Saved(bool isFreeing, long neededBytes)
     {
-        (_hasFailed, _isFreeing) = (false, isFreeing);
+        _hasFailed = false;
+        _isFreeing = isFreeing;
         _whyNoRewrite = isFreeing || neededBytes == 0
             ? null
             : $"no space left on the device that holds {files.Path} to rewrite the segments that have compacted records. {AskFor(neededBytes)}";
@@ -54,7 +49,8 @@ internal sealed class CheckpointRoom(SegmentDirectory files, string persistenceI
     public Shortage Failed(IMeasuredCheckpoint checkpoint, DiskFullException full)
     {
         _hasFailed = true;
-        var (hasReplacedOlder, obstacle) = (false, "");
+        var hasReplacedOlder = false;
+        var obstacle = "";
         try
         {
             hasReplacedOlder = FallbackCheckpoint.Replace(files, persistenceId);

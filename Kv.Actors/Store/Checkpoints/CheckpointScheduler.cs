@@ -54,17 +54,24 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     private int _failures;                                     // since the last successful checkpoint
     private bool _isPostponed;
 
-    /// <summary>The current phase.</summary>
     public CheckpointPhase Phase { get; private set; }
 
     /// <summary>Records applied entries, which may make a checkpoint due.</summary>
-    /// <param name="entries">The number of entries.</param>
     /// <param name="bytes">Their size in the log.</param>
     /// <param name="stateBytes">The bytes that a checkpoint writes even if little has changed.</param>
     public void Applied(long entries, long bytes, long stateBytes)
     {
-        (_entries, _bytes, _watched.Bytes) = (_entries + entries, _bytes + bytes, _watched.Bytes + bytes);
-        if (Phase == CheckpointPhase.Idle && (policy.IsDue(_bytes, stateBytes, _entries) || (_failures > 0 && _bytes >> (_failures - 1) >= policy.MinLogBytes)))
+        _entries += entries;
+        _bytes += bytes;
+        _watched.Bytes += bytes;
+        if (Phase != CheckpointPhase.Idle)
+        {
+            return;
+        }
+
+        // Each failure doubles the amount of log that must be written before the next attempt.
+        var isRetryDue = _failures > 0 && _bytes >> (_failures - 1) >= policy.MinLogBytes;
+        if (policy.IsDue(_bytes, stateBytes, _entries) || isRetryDue)
         {
             Phase = CheckpointPhase.Due;
         }
@@ -76,18 +83,20 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     public void Passed(TimeSpan time, TimeSpan? wantedAfter = null)
     {
         _sinceLast += time;
-        if (Phase == CheckpointPhase.Idle && _sinceLast >= (_isPostponed ? Postponement : wantedAfter + (Rest * _failuresSinceCompaction)))
+        if (Phase == CheckpointPhase.Idle && _sinceLast >= DelayFor(wantedAfter))
         {
             Phase = CheckpointPhase.Due;
         }
 
-        if ((_watched.Time += time) < Rest)
+        _watched.Time += time;
+        if (_watched.Time < Rest)
         {
             return;
         }
 
-        if (Phase == CheckpointPhase.Idle && _entries > 0 && _watched.Bytes < policy.MinLogBytes / RestingPart
-            && _keptBytes >= (2 * policy.MinLogBytes) + _bytes)
+        var isResting = _watched.Bytes < policy.MinLogBytes / RestingPart;
+        var keepsMuchLog = _keptBytes >= (2 * policy.MinLogBytes) + _bytes;
+        if (Phase == CheckpointPhase.Idle && _entries > 0 && isResting && keepsMuchLog)
         {
             Phase = CheckpointPhase.Due;
         }
@@ -119,8 +128,11 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
             throw new InvalidOperationException($"a checkpoint was begun while {Phase}");
         }
 
-        (Phase, _isPostponed) = (CheckpointPhase.Writing, false);
-        (_keptBytes, _entries, _bytes) = (_bytes, 0, 0);
+        Phase = CheckpointPhase.Writing;
+        _isPostponed = false;
+        _keptBytes = _bytes;
+        _entries = 0;
+        _bytes = 0;
         _served.AddRange(_later);
         _later.Clear();
     }
@@ -130,7 +142,9 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     {
         _later.AddRange(_served);
         _served.Clear();
-        (Phase, _isPostponed, _sinceLast) = (CheckpointPhase.Idle, true, TimeSpan.Zero);
+        Phase = CheckpointPhase.Idle;
+        _isPostponed = true;
+        _sinceLast = TimeSpan.Zero;
     }
 
     /// <summary>Records that the checkpoint was written, or has failed.</summary>
@@ -152,7 +166,16 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
 
         _served.Clear();
         _sinceLast = TimeSpan.Zero;
-        (_failures, _keptBytes) = isStored ? (0, _keptBytes) : (Math.Min(_failures + 1, 32), 0);
+        if (isStored)
+        {
+            _failures = 0;
+        }
+        else
+        {
+            _failures = Math.Min(_failures + 1, 32);
+            _keptBytes = 0;
+        }
+
         _failuresSinceCompaction = Math.Min(_failuresSinceCompaction + 1, _failures);
         Phase = Phase == CheckpointPhase.WritingAndDue ? CheckpointPhase.Due : CheckpointPhase.Idle;
     }
@@ -165,4 +188,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
             done.TrySetCanceled();
         }
     }
+
+    /// <summary>The time from the end of the last checkpoint until the next one is due, or null if none is wanted.</summary>
+    private TimeSpan? DelayFor(TimeSpan? wantedAfter) => _isPostponed ? Postponement : wantedAfter + (Rest * _failuresSinceCompaction);
 }

@@ -67,7 +67,8 @@ internal sealed class CheckpointTracker
         }
 
         var obsolete = new Obsolete(_newest, _newestIndex);
-        (_newest, _newestIndex) = (sequenceNr, Meta.Index);
+        _newest = sequenceNr;
+        _newestIndex = Meta.Index;
         return obsolete;
     }
 

@@ -29,7 +29,8 @@ internal sealed class CheckpointValues(IDiskFile file, Action<Exception> failed)
     /// <exception cref="IOException">The disk fails, or the checksum does not match.</exception>
     internal static void ReadVerified(IDiskFile file, Span<byte> target, long offset, uint checksum)
     {
-        if (file.Read(target, offset) < target.Length || Crc32C.Compute(target) != checksum)
+        var read = file.Read(target, offset);
+        if (read < target.Length || Crc32C.Compute(target) != checksum)
         {
             throw new DamagedFileException(file.Path, offset, $"the value of {target.Length} bytes at this offset differs from the written value");
         }

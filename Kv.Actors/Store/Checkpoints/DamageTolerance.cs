@@ -28,7 +28,13 @@ internal readonly record struct DamageTolerance(NodeId? Self, bool IsSalvage)
                 return true;
             }
 
-            if (Self is not { } self || !LostValues.IsAlone(self, EtcdMetadataMapper.MembersIn(new BoltBucketSource(manifest.Reader))))
+            if (Self is not { } self)
+            {
+                return false;
+            }
+
+            var members = EtcdMetadataMapper.MembersIn(new BoltBucketSource(manifest.Reader));
+            if (!LostValues.IsAlone(self, members))
             {
                 return false;
             }

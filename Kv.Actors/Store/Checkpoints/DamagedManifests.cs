@@ -21,12 +21,14 @@ internal static class DamagedManifests
     /// <summary>Implements <see cref="ICheckpointStore.SetDamagedAside"/>.</summary>
     public static IReadOnlyList<string> SetAside(SegmentStore store, string persistenceId, long leastSequenceNr, DamageTolerance tolerance)
     {
-        var (disk, directory) = (store.Files.Disk, store.Files.Path);
+        var disk = store.Files.Disk;
+        var directory = store.Files.Path;
         var damaged = new List<(CheckpointFile.Entry Entry, DamagedFileException Damage)>();
         CheckpointFile.Entry? usable = null;
         foreach (var entry in CheckpointFile.List(disk, directory, persistenceId))
         {
-            if (!entry.HasSegments || FindDamage(store, entry.Path, readsAllValues: tolerance.IsSalvage) is not { } damage)
+            var damage = entry.HasSegments ? FindDamage(store, entry.Path, readsAllValues: tolerance.IsSalvage) : null;
+            if (damage is null)
             {
                 usable = entry;                                // the snapshot store verifies a file of format 1
                 break;
@@ -35,15 +37,22 @@ internal static class DamagedManifests
             damaged.Add((entry, damage));
         }
 
-        if (damaged is [var (_, first), ..] && (usable?.SequenceNr ?? 0) < leastSequenceNr)
+        var hasFallback = (usable?.SequenceNr ?? 0) >= leastSequenceNr;
+        if (damaged.Count > 0 && !hasFallback)
         {
             var oldest = Math.Min(leastSequenceNr, damaged[0].Entry.SequenceNr);
             var accepted = damaged.FindIndex(bad => bad.Entry.SequenceNr >= oldest && tolerance.Accepts(store.Files, bad.Entry.Path));
-            usable = accepted < 0 ? throw first : damaged[accepted].Entry;
+            if (accepted < 0)
+            {
+                throw damaged[0].Damage;
+            }
+
+            usable = damaged[accepted].Entry;
             damaged = damaged[..accepted];
         }
 
-        if (leastSequenceNr != long.MaxValue && FindReceivedDamage(store, usable) is { } received)      // otherwise the log is given up
+        var isLogGivenUp = leastSequenceNr == long.MaxValue;
+        if (!isLogGivenUp && FindReceivedDamage(store, usable) is { } received)
         {
             throw received;
         }
@@ -53,16 +62,35 @@ internal static class DamagedManifests
             return [$"the newest checkpoint seems to have been deleted: starting from {only.Path} and the log, which have the same state"];
         }
 
-        return [.. damaged.Select(bad => $"skipping checkpoint {bad.Entry.Path} in favor of the next older one, and keeping it as "
-            + $"{CheckpointFile.SetAside(disk, directory, persistenceId, bad.Entry)}: {bad.Damage.Message}")];
+        var warnings = new List<string>();
+        foreach (var (entry, damage) in damaged)
+        {
+            var keptAs = CheckpointFile.SetAside(disk, directory, persistenceId, entry);
+            warnings.Add($"skipping checkpoint {entry.Path} in favor of the next older one, and keeping it as {keptAs}: {damage.Message}");
+        }
+
+        return warnings;
     }
 
     /// <summary>Whether a later manifest is missing. The log is truncated up to a checkpoint only after the next one was saved.</summary>
     /// <remarks>The log of a restored member begins at its initial checkpoint. A manifest that was set aside has had its warning.</remarks>
-    private static bool LacksSuccessor(SegmentStore store, string persistenceId, CheckpointFile.Entry newest, long leastSequenceNr) =>
-        newest is { HasSegments: true, SequenceNr: > ICheckpointStore.InitialSequenceNr } && newest.SequenceNr == leastSequenceNr
-        && CheckpointFile.List(store.Files.Disk, store.Files.Path, persistenceId).Count == 1
-        && !CheckpointFile.ListBroken(store.Files.Disk, store.Files.Path, persistenceId).Any(broken => broken.SequenceNr >= newest.SequenceNr);
+    private static bool LacksSuccessor(SegmentStore store, string persistenceId, CheckpointFile.Entry newest, long leastSequenceNr)
+    {
+        var isLaterManifest = newest is { HasSegments: true, SequenceNr: > ICheckpointStore.InitialSequenceNr };
+        if (!isLaterManifest || newest.SequenceNr != leastSequenceNr)
+        {
+            return false;
+        }
+
+        var checkpoints = CheckpointFile.List(store.Files.Disk, store.Files.Path, persistenceId);
+        if (checkpoints.Count != 1)
+        {
+            return false;
+        }
+
+        var setAside = CheckpointFile.ListBroken(store.Files.Disk, store.Files.Path, persistenceId);
+        return !setAside.Any(broken => broken.SequenceNr >= newest.SequenceNr);
+    }
 
     /// <summary>Verifies the leader's snapshots that are newer than a checkpoint. The log after that checkpoint may continue from them.</summary>
     private static DamagedFileException? FindReceivedDamage(SegmentStore store, CheckpointFile.Entry? checkpoint)
@@ -75,7 +103,15 @@ internal static class DamagedManifests
             index = NodeCheckpoint.ReadRaft(manifest).Meta.Index;
         }
 
-        return received.Where(found => found.Index > index).Select(found => FindDamage(store, found.Path)).FirstOrDefault(static damage => damage is not null);
+        foreach (var found in received)
+        {
+            if (found.Index > index && FindDamage(store, found.Path) is { } damage)
+            {
+                return damage;
+            }
+        }
+
+        return null;
     }
 
     private static DamagedFileException? FindDamage(SegmentStore store, string path, bool readsAllValues = false)
@@ -84,7 +120,8 @@ internal static class DamagedManifests
         {
             using var manifest = CheckpointFile.Open(store.Files.Disk, path);
             var segments = SegmentManifest.Read(manifest.Reader);
-            store.Files.Verify(segments, readsAllValues || segments.Sum(static segment => segment.LiveWeight) <= store.Limits.MemoryBytes);
+            var verifiesValues = readsAllValues || segments.Sum(static segment => segment.LiveWeight) <= store.Limits.MemoryBytes;
+            store.Files.Verify(segments, verifiesValues);
             return null;
         }
         catch (DamagedFileException damage)

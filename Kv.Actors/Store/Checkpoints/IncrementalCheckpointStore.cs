@@ -24,10 +24,13 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
     /// <summary>Creates the store. It does not touch the disk.</summary>
     public IncrementalCheckpointStore(IDisk disk, string directory, string persistenceId, StoreFileLimits limits)
     {
-        (_disk, _directory, _persistenceId) = (disk, directory, persistenceId);
+        _disk = disk;
+        _directory = directory;
+        _persistenceId = persistenceId;
         var values = new ValuePlacement(disk, limits.MemoryBytes);
         _format1 = new BoltCheckpointStore(disk, directory, persistenceId, values);
         Segments = new SegmentStore(new SegmentDirectory(disk, directory), persistenceId, limits, values);
+        values.LogReader = file => new StoredValues(file, Segments);
     }
 
     /// <inheritdoc/>
@@ -101,8 +104,12 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
     }
 
     /// <inheritdoc/>
-    public void Attach(LoggedValues log, Action<Exception> readFailed) =>
-        (Values.Log, Values.ReadFailed, Segments.Room.LogFileBytes) = (log, readFailed, log.FileBytes);
+    public void Attach(LoggedValues log, Action<Exception> readFailed)
+    {
+        Values.Log = log;
+        Values.ReadFailed = readFailed;
+        Segments.Room.LogFileBytes = log.FileBytes;
+    }
 
     /// <inheritdoc/>
     public bool UsesSegments(StoreRoot root) => root.DataVersion >= DataVersion.HasSegments;
@@ -138,7 +145,12 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
     public StateMachine LoadSegments(BoltReader manifest, SnapshotMeta meta, StateMachine empty)
     {
         var loaded = SegmentLoader.Load(Segments, manifest);
-        return loaded.Damage is [var first, ..] ? throw first : Complete(loaded, manifest, meta, empty);
+        if (loaded.Damage is [var first, ..])
+        {
+            throw first;
+        }
+
+        return Complete(loaded, manifest, meta, empty);
     }
 
     /// <inheritdoc/>
@@ -168,7 +180,12 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
         var machine = empty.CreateEmpty(loaded.Keys);
         machine.Restore(new BoltBucketSource(manifest), meta, keysAreLoaded: true);
         Segments.Adopt(machine.Root.Kv, loaded.Saved);
-        foreach (var damage in Segments.Lost is { IsSalvage: true } ? [] : loaded.Damage)
+        if (Segments.Lost is { IsSalvage: true })
+        {
+            return machine;
+        }
+
+        foreach (var damage in loaded.Damage)
         {
             Segments.ReportDamage(damage.Path);                // the next checkpoint reads the value, which decides whether the member continues
         }
@@ -193,9 +210,15 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
                 return store._format1.Load(file, Raft.Meta, empty, executor);
             }
 
-            var preloaded = store._preload is var (path, keys) && path == file.Path ? keys.GetAwaiter().GetResult() : null;
+            LoadedSegments? loaded = null;
+            if (store._preload is var (path, keys) && path == file.Path)
+            {
+                loaded = keys.GetAwaiter().GetResult();
+            }
+
             store.DropPreload();
-            var machine = store.Complete(preloaded ?? SegmentLoader.Load(store.Segments, file.Reader), file.Reader, Raft.Meta, empty);
+            loaded ??= SegmentLoader.Load(store.Segments, file.Reader);
+            var machine = store.Complete(loaded, file.Reader, Raft.Meta, empty);
             store.Segments.SavedIndex = Raft.Meta.Index;
             store.Segments.CheckOlder();
             return machine;

@@ -30,7 +30,8 @@ internal sealed class IncrementalSnapshotLoader
     /// <param name="file">The file that each chunk is written to before it is loaded, if the values stay there; null to copy them into memory.</param>
     public IncrementalSnapshotLoader(ValuesInFile? file = null)
     {
-        (_file, _values) = (file, file is null ? new ValueSegments() : file);
+        _file = file;
+        _values = file is null ? new ValueSegments() : file;
         _store.BeginRestore();
     }
 
@@ -65,7 +66,13 @@ internal sealed class IncrementalSnapshotLoader
     public MvccStore? TakeStore(BoltReader whole)
     {
         ArgumentNullException.ThrowIfNull(whole);
-        return !IsInvalid && whole.Bucket(EtcdSchema.KeyBucket) is { Inline: null } bucket && whole.LeafPages(bucket).SequenceEqual(_leaves) ? _store : null;
+        if (IsInvalid || whole.Bucket(EtcdSchema.KeyBucket) is not { Inline: null } bucket)
+        {
+            return null;
+        }
+
+        var hasSameLeaves = whole.LeafPages(bucket).SequenceEqual(_leaves);
+        return hasSameLeaves ? _store : null;
     }
 
     private void Take(BoltLeaf leaf)

@@ -49,8 +49,12 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
     /// <exception cref="IOException">The disk fails, or returns other bytes than were written.</exception>
     public List<KeyVersion> Move(IReadOnlyList<KeyVersion> changes, Func<string, ValueFile> open)
     {
-        var (next, missing, sequence, file) = (0, new List<KeyVersion>(), 0L, (ValueFile?)null);
-        var (copy, fields) = (Array.Empty<byte>(), new List<ReadOnlyMemory<byte>>());
+        var next = 0;
+        var missing = new List<KeyVersion>();
+        var sequence = 0L;
+        ValueFile? file = null;
+        var copy = Array.Empty<byte>();
+        var fields = new List<ReadOnlyMemory<byte>>();
         try
         {
             using var reader = Read(changes[0].ModRevision);
@@ -85,11 +89,14 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
 
                     if (file is null || position.Sequence != sequence)
                     {
-                        (sequence, file) = (position.Sequence, open(WalDirectory.SegmentPath(directory, position.Sequence)));
+                        sequence = position.Sequence;
+                        file = open(WalDirectory.SegmentPath(directory, position.Sequence));
                     }
 
                     copy.AsSpan().Overlaps(value, out var at);
-                    changes[next++].MoveValue(file.PlaceOf(position.Offset + WalRecord.HeaderBytes + at, value.Length, Crc32C.Compute(value)));
+                    var offset = position.Offset + WalRecord.HeaderBytes + at;
+                    changes[next].MoveValue(file.PlaceOf(offset, value.Length, Crc32C.Compute(value)));
+                    next++;
                 }
             }
         }
@@ -110,7 +117,8 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
     private void Collect(ReadOnlyMemory<byte> record, List<ReadOnlyMemory<byte>> fields)
     {
         var frames = record.Span;
-        if (JournalFrame.ReadRecordStart(ref frames) != persistenceId)
+        var owner = JournalFrame.ReadRecordStart(ref frames);
+        if (owner != persistenceId)
         {
             return;
         }
@@ -162,7 +170,8 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
                 _marks.RemoveRange(0, start);
             }
 
-            return start >= 0 && _marks[0].End.Sequence >= log.FirstSequence ? log.Read(_marks[0].End) : log.ReadAll();
+            var isMarkInLog = start >= 0 && _marks[0].End.Sequence >= log.FirstSequence;
+            return isMarkInLog ? log.Read(_marks[0].End) : log.ReadAll();
         }
     }
 }

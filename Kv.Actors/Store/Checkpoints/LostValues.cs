@@ -8,7 +8,7 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>Decides whether a member continues after a failed read from a segment, and remembers the values that it has lost. Thread-safe.</summary>
+/// <summary>Decides whether a member continues after a failed read of a value, and remembers the values that it has lost. Thread-safe.</summary>
 /// <remarks>
 /// <code>
 ///  another voter   the value                                        result
@@ -33,6 +33,9 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
     /// <summary>The number of lost values that are not compacted yet.</summary>
     public int Count => Uncompacted().Count;
 
+    /// <summary>The revision of the compaction that removes all lost values; 0 if there are none.</summary>
+    public long End => Uncompacted().DefaultIfEmpty().Max();
+
     /// <summary>Whether no other member can replace a member's data. A learner cannot admit it again, and a voter that has not started has no data.</summary>
     public static bool IsAlone(NodeId self, MemberSet members) => !members.All.Any(other => other.Id != self && !other.IsLearner && other.Name.Length > 0);
 
@@ -49,16 +52,34 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
     public bool Contains(Revision revision) => Volatile.Read(ref _supersededAt).ContainsKey(revision) && IsAlone(self, published.Current.Members);
 
     /// <summary>Whether a state lacks a lost record that the newest checkpoint may still have.</summary>
-    public bool HasRemoved(MvccRoot keys) => Volatile.Read(ref _supersededAt) is { IsEmpty: false } lost && lost.Values.Min() <= keys.FinishedCompactRevision;
+    public bool HasRemoved(MvccRoot keys)
+    {
+        var lost = Volatile.Read(ref _supersededAt);
+        return !lost.IsEmpty && lost.Values.Min() <= keys.FinishedCompactRevision;
+    }
 
     /// <summary>Forgets the records that a saved state no longer has.</summary>
     public void Saved(MvccRoot keys) => ImmutableInterlocked.Update(
         ref _supersededAt, lost => lost.RemoveRange(lost.Where(value => value.Value <= keys.FinishedCompactRevision).Select(static value => value.Key)));
 
+    /// <summary>Reads the superseded values that are in files, to find the lost ones. It blocks on the disk.</summary>
+    /// <param name="clock">Measures the time.</param>
+    /// <param name="limit">The time after which the remaining values are left unread.</param>
+    public void Search(TimeProvider clock, TimeSpan limit)
+    {
+        var started = clock.GetTimestamp();
+        var keys = published.Current.Kv;
+        foreach (var record in keys.Records().TakeWhile(_ => clock.GetElapsedTime(started) < limit))
+        {
+            if (record.InFile is not null && keys.Get(record.Key) != record)
+            {
+                record.TryReadValue(out _);
+            }
+        }
+    }
+
     /// <summary>Handles a failed read of a version's value.</summary>
-    /// <param name="version">The version.</param>
-    /// <param name="path">Its segment.</param>
-    /// <param name="failure">The failure.</param>
+    /// <param name="path">Its file.</param>
     /// <returns>The exception for the reader; null if the member has to stop.</returns>
     public LostValueException? Accept(KeyVersion version, string path, IOException failure)
     {
@@ -76,7 +97,8 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
 
         var message = string.Create(
             CultureInfo.InvariantCulture, $"{NameOf(version)} is lost; compact to revision {supersededAt} to remove it: {failure.Message}");
-        if (ImmutableInterlocked.TryAdd(ref _supersededAt, version.Revision, supersededAt) && supersededAt > root.Kv.CompactRevision)
+        var isNew = ImmutableInterlocked.TryAdd(ref _supersededAt, version.Revision, supersededAt);
+        if (isNew && supersededAt > root.Kv.CompactRevision)
         {
             report(message);
         }

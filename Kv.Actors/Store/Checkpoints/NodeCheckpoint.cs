@@ -56,8 +56,12 @@ internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, 
     {
         ArgumentNullException.ThrowIfNull(checkpoint);
         var bucket = checkpoint.Reader.Bucket(RaftBucket);
-        var state = (bucket is null ? null : checkpoint.Reader.Get(bucket, StateKey))
-            ?? throw new InvalidDataException($"{checkpoint.Reader.Name} holds no Raft state; it was not written by this service.");
+        var state = bucket is null ? null : checkpoint.Reader.Get(bucket, StateKey);
+        if (state is null)
+        {
+            throw new InvalidDataException($"{checkpoint.Reader.Name} holds no Raft state; it was not written by this service.");
+        }
+
         return RaftWire.DecodeEvent(state) as RaftEvent.Checkpoint
             ?? throw new InvalidDataException($"{checkpoint.Reader.Name} holds a Raft event where its Raft state should be.");
     }

@@ -14,10 +14,8 @@ internal sealed class ReceivedSnapshots(IDisk disk, string directory)
 {
     private string? _verified;
 
-    /// <summary>The directory.</summary>
     public string Directory => directory;
 
-    /// <summary>The disk.</summary>
     public IDisk Disk => disk;
 
     /// <summary>Decides whether the values of a snapshot stay in its file; null copies all of them into memory.</summary>

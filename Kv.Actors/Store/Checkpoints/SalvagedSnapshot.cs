@@ -26,8 +26,10 @@ internal sealed class SalvagedSnapshot
     {
         var keys = root.Kv;
         _root = root with { Takeover = TakeoverState.None };   // a cluster that is restored from the snapshot must accept writes
-        _lost = [.. keys.Records().Where(static record => !record.TryReadValue(out _)).Select(record => (record, keys.SupersededAt(record)))];
-        CompactRevision = _lost.Select(lost => lost.SupersededAt ?? keys.CurrentRevision).Append(keys.CompactRevision).Max();
+        var unreadable = keys.Records().Where(static record => !record.TryReadValue(out _));
+        _lost = [.. unreadable.Select(record => (record, keys.SupersededAt(record)))];
+        var neededCompactions = _lost.Select(lost => lost.SupersededAt ?? keys.CurrentRevision);
+        CompactRevision = neededCompactions.Append(keys.CompactRevision).Max();
     }
 
     /// <summary>The oldest revision that a restored cluster can read.</summary>

@@ -37,18 +37,22 @@ internal sealed record SavedSegments(IReadOnlyList<SegmentInfo> Segments, Revisi
     public List<SegmentInfo>? WithoutRemoved(MvccRoot root)
     {
         var removed = new List<RemovedRecord>();
-        if (root.RemovalCount < RemovalCount || !root.Removals.TryRead(RemovalCount, root.RemovalCount, removed))
+        var isKnown = root.RemovalCount >= RemovalCount && root.Removals.TryRead(RemovalCount, root.RemovalCount, removed);
+        if (!isKnown)
         {
             return null;
         }
 
         removed.RemoveAll(record => record.Revision > Last);   // added and removed since, so no segment has them
         removed.Sort(static (a, b) => a.Revision.CompareTo(b.Revision));
-        var (left, dead, next) = (new List<SegmentInfo>(Segments.Count), new List<RecordId>(), 0);
+        var left = new List<SegmentInfo>(Segments.Count);
+        var dead = new List<RecordId>();
+        var next = 0;
         foreach (var segment in Segments)
         {
             var weight = 0L;
-            for (dead.Clear(); next < removed.Count && removed[next].Revision <= RevisionOf(segment.Last); next++)
+            dead.Clear();
+            for (; next < removed.Count && removed[next].Revision <= RevisionOf(segment.Last); next++)
             {
                 dead.Add(new RecordId(removed[next].Main, removed[next].Sub));
                 weight += removed[next].Bytes;

@@ -88,8 +88,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         var saved = new SavedSegments(_segments, _last, _kv.RemovalCount)
         {
             InUse = inUse,
-            HasRewritesLeft = !_plan.LacksRoom
-                && (store.Planner.Choose(_segments, 0).Count > 0 || (_plan.IsShort && SegmentPlanner.FindWasteful(_segments).Count > 0)),
+            HasRewritesLeft = HasRewritesLeft(),
             LacksRoom = _plan.LacksRoom,
             IsShort = _plan.IsShort,
         };
@@ -108,8 +107,17 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
             return;
         }
 
-        var moved = _segments.Where(segment => inUse.Contains(segment.Name) || TryMoveValues(values, segment));
-        store.Adopt(_kv, saved with { InUse = moved.Select(static segment => segment.Name).ToHashSet() });
+        var withValues = new HashSet<string>();
+        foreach (var segment in _segments)
+        {
+            var holdsValues = inUse.Contains(segment.Name) || TryMoveValues(values, segment);
+            if (holdsValues)
+            {
+                withValues.Add(segment.Name);
+            }
+        }
+
+        store.Adopt(_kv, saved with { InUse = withValues });
         values.Saved(_kv);
     }
 
@@ -119,6 +127,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         var isFreeing = store.EndCheckpoint(isIdle: _written.Count == 0);
         if (_isStored)
         {
+            store.Values?.OpenFiles.Saved(_segments.Select(static segment => segment.Name).ToHashSet(), _plan.IsShort);
             store.Room.Saved(isFreeing, _plan.LacksRoom ? MeasureRewrites(_segments) : 0);
         }
     }
@@ -129,6 +138,21 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     {
         var deadBytes = _previous.Segments.Sum(static segment => segment.Bytes) - _kept.Sum(static segment => segment.Bytes);
         return WithOverhead(_requiredBytes) + MeasureManifests(_kept) + Math.Max(0, MeasureRewrites(_kept) - deadBytes);
+    }
+
+    private bool HasRewritesLeft()
+    {
+        if (_plan.LacksRoom)
+        {
+            return false;
+        }
+
+        if (store.Planner.Choose(_segments, 0).Count > 0)
+        {
+            return true;
+        }
+
+        return _plan.IsShort && SegmentPlanner.FindWasteful(_segments).Count > 0;
     }
 
     /// <summary>Returns the free bytes with which each wasteful segment can be rewritten in turn; 0 if there is none.</summary>
@@ -145,7 +169,11 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         NodeCheckpoint.WriteRaft(writer, raft);
     });
 
-    private long WithOverhead(long recordBytes) => recordBytes + (((recordBytes / store.Planner.SplitWeight(recordBytes)) + 1) * SegmentOverheadBytes);
+    private long WithOverhead(long recordBytes)
+    {
+        var segments = (recordBytes / store.Planner.SplitWeight(recordBytes)) + 1;
+        return recordBytes + (segments * SegmentOverheadBytes);
+    }
 
     private void WriteState(BoltWriter writer, List<SegmentInfo> segments)
     {
@@ -202,8 +230,10 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         _kept = kept;
         _requiredBytes = addedBytes + kept.Where((_, i) => chosen[i]).Sum(static segment => segment.LiveWeight);
         var space = store.Files.Disk.Space(store.Files.Path);
-        var isShort = space.FreeBytes - _requiredBytes < LogReserve.BytesOn(space) || _previous.LacksRoom || store.Room.HasFailed;
-        var room = Math.Min(LogReserve.Available(space), space.FreeBytes - (2 * store.ManifestBytes)) - _requiredBytes;
+        var cutsIntoReserve = space.FreeBytes - _requiredBytes < LogReserve.BytesOn(space);
+        var isShort = cutsIntoReserve || _previous.LacksRoom || store.Room.HasFailed;
+        var freeBesideManifests = space.FreeBytes - (2 * store.ManifestBytes);
+        var room = Math.Min(LogReserve.Available(space), freeBesideManifests) - _requiredBytes;
         _plan = RewritePlan.For(store.Planner, kept, addedBytes, room, isShort);
         foreach (var position in _plan.Chosen)
         {
@@ -220,7 +250,8 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         {
             using var file = store.Files.Open(segment);
             var records = new List<KeyVersion>(segment.LiveRecords);
-            for (_reader.Begin(file, segment); _reader.MoveNext();)
+            _reader.Begin(file, segment);
+            while (_reader.MoveNext())
             {
                 records.Add(FindCurrent());
             }
@@ -270,16 +301,21 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     {
         using var file = store.Files.Open(segment);
         using var known = _written.GetValueOrDefault(segment.Name)?.GetEnumerator();
-        for (_reader.Begin(file, segment); _reader.MoveNext();)
+        _reader.Begin(file, segment);
+        while (_reader.MoveNext())
         {
-            yield return (known?.MoveNext() == true ? known.Current : FindCurrent(), _reader.ValueOffset, _reader.Fields.ValueChecksum);
+            var isKnown = known is not null && known.MoveNext();
+            var record = isKnown ? known!.Current : FindCurrent();
+            yield return (record, _reader.ValueOffset, _reader.Fields.ValueChecksum);
         }
     }
 
     /// <summary>Writes records as segments of about equal size, and returns their bytes.</summary>
     private long Write(IReadOnlyList<KeyVersion> records, Action<IDiskFile> sync)
     {
-        var (split, bytes) = (store.Planner.SplitWeight(records.Sum(static record => (long)KvWire.BoltBytes(record))), 0L);
+        var totalWeight = records.Sum(static record => (long)KvWire.BoltBytes(record));
+        var split = store.Planner.SplitWeight(totalWeight);
+        var bytes = 0L;
         for (var next = 0; next < records.Count;)
         {
             var first = next;
@@ -306,7 +342,8 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     private int Add(SegmentWriter writer, KeyVersion record)
     {
         var value = record.InFile is null ? record.ReadValue().Span : Read(record);
-        var (id, weight) = (new RecordId(record.ModRevision, record.Sub), KvWire.BoltBytes(record));
+        var id = new RecordId(record.ModRevision, record.Sub);
+        var weight = KvWire.BoltBytes(record);
         var fields = new RecordFields(id, record.CreateRevision, record.Version, record.Lease.Value, value.Length, record.ValueChecksum());
         writer.Add(record.Key, fields, value, weight);
         return weight;

@@ -24,7 +24,8 @@ internal static class SegmentLoader
         var segments = SegmentManifest.Read(manifest);
         var saved = new SavedSegments(segments, segments is [.., var last] ? SavedSegments.RevisionOf(last.Last) : default, RemovalCount: 0);
         var memory = saved.LiveWeight <= store.Limits.MemoryBytes ? new ValueSegments() : null;
-        var (keys, reader) = (new MvccStore(), new SegmentReader());
+        var keys = new MvccStore();
+        var reader = new SegmentReader();
         var damage = new List<DamagedFileException>();
         using var undisturbed = NoGcScope.Begin(saved.LiveWeight);
         keys.BeginRestore();
@@ -32,7 +33,8 @@ internal static class SegmentLoader
         {
             using var file = store.Files.Open(segment);
             var values = memory is null ? store.OpenValues(segment) : null;
-            for (reader.Begin(file, segment); reader.MoveNext();)
+            reader.Begin(file, segment);
+            while (reader.MoveNext())
             {
                 try
                 {
@@ -58,15 +60,31 @@ internal static class SegmentLoader
 
     private static KeyVersion Read(SegmentReader reader, ValueSegments? memory, ValueFile? values)
     {
-        var (key, fields) = (reader.Key.ToArray(), reader.Fields);
+        var key = reader.Key.ToArray();
+        var fields = reader.Fields;
         var revision = SavedSegments.RevisionOf(fields.Id);
         if (fields.Version == 0)
         {
             return KeyVersion.Tombstone(key, revision);
         }
 
-        var place = fields.ValueLength == 0 ? new ValuePlace(Array.Empty<byte>(), 0, 0)
-            : values?.PlaceOf(reader.ValueOffset, fields.ValueLength, fields.ValueChecksum) ?? memory!.Add(reader.ReadValue());
+        var place = PlaceValue(reader, memory, values);
         return new KeyVersion(key, place, revision, fields.CreateRevision, fields.Version, new LeaseId(fields.Lease));
+    }
+
+    private static ValuePlace PlaceValue(SegmentReader reader, ValueSegments? memory, ValueFile? values)
+    {
+        var fields = reader.Fields;
+        if (fields.ValueLength == 0)
+        {
+            return new ValuePlace(Array.Empty<byte>(), 0, 0);
+        }
+
+        if (values is not null)
+        {
+            return values.PlaceOf(reader.ValueOffset, fields.ValueLength, fields.ValueChecksum);
+        }
+
+        return memory!.Add(reader.ReadValue());
     }
 }

@@ -25,7 +25,9 @@ internal sealed class SegmentScrubActor : HandlerActor, IWithTimers
     /// <summary>Waits for the first scrub.</summary>
     public SegmentScrubActor(SegmentStore store, BackgroundExecutor executor, NodeMetrics metrics)
     {
-        (_store, _executor, _metrics) = (store, executor, metrics);
+        _store = store;
+        _executor = executor;
+        _metrics = metrics;
         Receive<Next>(_ => ScrubNext());
         Receive<Scrubbed>(Report);
     }
@@ -43,10 +45,13 @@ internal sealed class SegmentScrubActor : HandlerActor, IWithTimers
     private void ScrubNext()
     {
         var segments = _store.Newest;
-        var end = _end ??= segments.Count == 0 ? default : segments[^1].Last;      // later segments were verified when they were written
-        if (segments.FirstOrDefault(segment => segment.Last.CompareTo(_scrubbedTo) > 0 && segment.First.CompareTo(end) <= 0) is not { } next)
+        _end ??= segments.Count == 0 ? default : segments[^1].Last;      // later segments were verified when they were written
+        var end = _end.Value;
+        var next = segments.FirstOrDefault(segment => segment.Last.CompareTo(_scrubbedTo) > 0 && segment.First.CompareTo(end) <= 0);
+        if (next is null)
         {
-            (_scrubbedTo, _end) = (default, null);
+            _scrubbedTo = default;
+            _end = null;
             Wait(_store.Limits.ScrubInterval);
             return;
         }

@@ -110,32 +110,28 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <returns>Whether space is short, and the next checkpoint frees some or has more room for rewrites.</returns>
     public bool EndCheckpoint(bool isIdle)
     {
-        var (deleted, newest) = (files.EndCheckpoint(), _newest);
+        var deleted = files.EndCheckpoint();
+        var newest = _newest;
         values?.FilesDeleted(deleted, newest.LiveWeight, isIdle, newest.IsShort || Room.WantsCheckpoint);
         CheckOlder();
-        return newest.IsShort && (_olderHoldsSpace || (newest.LacksRoom && deleted > 0));
+        var hasGainedRoom = newest.LacksRoom && deleted > 0;
+        return newest.IsShort && (_olderHoldsSpace || hasGainedRoom);
     }
 
     /// <summary>Checks whether the older checkpoint, or a snapshot that the next one removes, keeps files that the newest checkpoint does not need.</summary>
     public void CheckOlder()
     {
-        var (needed, all) = (Newest.Select(static segment => segment.Name).ToHashSet(), CheckpointFile.List(files.Disk, files.Path, persistenceId));
+        var needed = Newest.Select(static segment => segment.Name).ToHashSet();
+        var all = CheckpointFile.List(files.Disk, files.Path, persistenceId);
         var received = ReceivedManifest.List(files.Disk, files.Path).Where(snapshot => snapshot.Index <= SavedIndex).Select(static snapshot => snapshot.Path);
         var worthBytes = _newest.IsShort ? 1 : Planner.SmallBytes;
-        _olderHoldsSpace = all is [{ HasSegments: true }, ..] && all.Skip(1).Select(static older => older.Path).Concat(received).Any(path =>
-            !CheckpointFile.IsManifest(path)
-            || files.TryReadManifest(path) is not { } listed
-            || listed.Where(segment => !needed.Contains(segment.Name)).Sum(static segment => segment.Bytes) >= worthBytes);
+        var older = all.Skip(1).Select(static checkpoint => checkpoint.Path).Concat(received);
+        _olderHoldsSpace = all is [{ HasSegments: true }, ..] && older.Any(path => HoldsSpace(path, needed, worthBytes));
     }
 
     /// <summary>Implements <see cref="ICheckpointStore.WantedAfter"/> for a state that is saved as segments. O(1).</summary>
     public TimeSpan? WantedAfter(MvccRoot root)
     {
-        if (Find(root) is not { } saved)
-        {
-            return HasFormat1Checkpoint ? TimeSpan.Zero : null;
-        }
-
         lock (_gate)
         {
             if (_damaged.Count > 0 || Lost?.HasRemoved(root) == true)
@@ -144,12 +140,25 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
             }
         }
 
+        if (Find(root) is not { } saved)
+        {
+            return HasFormat1Checkpoint ? TimeSpan.Zero : null;
+        }
+
         var pause = TimeSpan.FromSeconds((double)Interlocked.Read(ref _lastRewrittenBytes) / limits.RewriteBytesPerSecond);
         var hasShrunk = root.FinishedCompactRevision == root.CompactRevision && saved.LiveWeight - root.Stats.RecordBytes >= Planner.SmallBytes;
-        return saved.HasRewritesLeft && pause > TimeSpan.Zero ? pause
-            : saved.HasRewritesLeft || hasShrunk || _olderHoldsSpace || Room.WantsCheckpoint ? pause + _reclaimDelay
-            : saved.LacksRoom ? _roomDelay
-            : null;
+        if (saved.HasRewritesLeft && pause > TimeSpan.Zero)
+        {
+            return pause;
+        }
+
+        var canReclaim = saved.HasRewritesLeft || hasShrunk || _olderHoldsSpace || Room.WantsCheckpoint;
+        if (canReclaim)
+        {
+            return pause + _reclaimDelay;
+        }
+
+        return saved.LacksRoom ? _roomDelay : null;
     }
 
     /// <summary>Makes the next checkpoint write a segment again from the store. A value without another copy is lost: see <see cref="LostValues"/>.</summary>
@@ -171,18 +180,25 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     }
 
     /// <summary>Opens a segment to read values from.</summary>
-    public ValueFile OpenValues(SegmentInfo segment) => new SegmentValues(files.Open(segment), this);
+    public ValueFile OpenValues(SegmentInfo segment)
+    {
+        var file = new StoredValues(files.Open(segment), this);
+        return values?.OpenFiles.Add(file, segment.Bytes) ?? file;
+    }
 
     /// <summary>Whether the value of a record is lost, so that its segment cannot be any better than it is.</summary>
     public bool IsLost(RecordId record) => Lost?.Contains(SavedSegments.RevisionOf(record)) == true;
 
-    /// <summary>Marks a segment for the next start, and stops the node, because it cannot continue without a value.</summary>
-    public void Stop(string segmentPath, IOException failure)
+    /// <summary>Stops the node, because it cannot continue without a value. A segment is marked for the next start, which verifies the log anyway.</summary>
+    public void Stop(string path, IOException failure)
     {
         _hasStopped = true;
         try
         {
-            files.MarkDamaged(segmentPath);
+            if (path.EndsWith(SegmentInfo.Suffix, StringComparison.Ordinal))
+            {
+                files.MarkDamaged(path);
+            }
         }
         catch (Exception unmarked) when (unmarked is IOException or UnauthorizedAccessException)
         {
@@ -207,11 +223,31 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <summary>Says why the disk cannot take segments with all records of a store; null if it can.</summary>
     /// <param name="bytes">The size of the records.</param>
     /// <param name="manifestBytes">The size of the manifests, if that is not included.</param>
-    public string? WhyNoRoom(long bytes, long manifestBytes = 0) => LogReserve.Available(files.Disk, files.Path) is var room && room < bytes
-        ? string.Create(
+    public string? WhyNoRoom(long bytes, long manifestBytes = 0)
+    {
+        var room = LogReserve.Available(files.Disk, files.Path);
+        if (room >= bytes)
+        {
+            return null;
+        }
+
+        var purpose = HasFormat1Checkpoint ? "the migration to data format 2" : "a checkpoint";
+        var advice = Room.AskFor(LogReserve.FreeBytesFor(bytes) + manifestBytes);
+        return string.Create(
             CultureInfo.InvariantCulture,
-            $"no space left for {(HasFormat1Checkpoint ? "the migration to data format 2" : "a checkpoint")}: it writes about {bytes} bytes, "
-            + $"and the disk of {files.Path} has {room} beside the space for the log. "
-            + $"{Room.AskFor(LogReserve.FreeBytesFor(bytes) + manifestBytes)}; nothing has been changed")
-        : null;
+            $"no space left for {purpose}: it writes about {bytes} bytes, "
+            + $"and the disk of {files.Path} has {room} beside the space for the log. {advice}; nothing has been changed");
+    }
+
+    /// <summary>Whether an older checkpoint keeps enough bytes on the disk to be worth replacing. True for format 1 and for a damaged manifest.</summary>
+    private bool HoldsSpace(string path, HashSet<string> needed, long worthBytes)
+    {
+        if (!CheckpointFile.IsManifest(path) || files.TryReadManifest(path) is not { } listed)
+        {
+            return true;
+        }
+
+        var unneeded = listed.Where(segment => !needed.Contains(segment.Name));
+        return unneeded.Sum(static segment => segment.Bytes) >= worthBytes;
+    }
 }

@@ -3,10 +3,10 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>The values in a segment. After a failed read, <see cref="LostValues"/> decides whether the node stops.</summary>
+/// <summary>The values in a segment, or in a file of the log. After a failed read, <see cref="LostValues"/> decides whether the node stops.</summary>
 /// <param name="file">Stays open while any version refers to a value in it. The garbage collector closes it.</param>
 /// <param name="store">The member's segments.</param>
-internal sealed class SegmentValues(IDiskFile file, SegmentStore store) : ValueFile
+internal sealed class StoredValues(IDiskFile file, SegmentStore store) : ValueFile
 {
     /// <inheritdoc/>
     internal override string Path => file.Path;
@@ -24,7 +24,8 @@ internal sealed class SegmentValues(IDiskFile file, SegmentStore store) : ValueF
         catch (IOException failure)
         {
             var wasKnown = HasLost(version);
-            if (store.Lost?.Accept(version, Path, failure) is not { } lost)
+            var lost = store.Lost?.Accept(version, Path, failure);
+            if (lost is null)
             {
                 store.Stop(Path, failure);
                 throw;

@@ -116,7 +116,9 @@ internal sealed class TemporarySnapshots(IDisk disk, string directory, Backgroun
         lock (_gate)
         {
             LogReserve.Check(disk, directory, bytes, _unfinished.Sum(static other => other.MissingBytes));
-            var file = disk.Open(string.Create(CultureInfo.InvariantCulture, $"{directory}/stream-{++_number:x16}.db.tmp"), DiskOpen.Create);
+            _number++;
+            var path = string.Create(CultureInfo.InvariantCulture, $"{directory}/stream-{_number:x16}.db.tmp");
+            var file = disk.Open(path, DiskOpen.Create);
             var stream = new TemporaryFile(disk, file, bytes);
             _unfinished.Add(stream);
             return stream;

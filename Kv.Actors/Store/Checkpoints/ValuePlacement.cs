@@ -1,3 +1,4 @@
+using System.Collections.Frozen;
 using System.Runtime.InteropServices;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
@@ -47,6 +48,12 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <summary>The log; null to keep values in memory until the next checkpoint.</summary>
     public LoggedValues? Log { get; set; }
 
+    /// <summary>Creates the reader of a file of the log. Without it, every failed read stops the node.</summary>
+    public Func<IDiskFile, ValueFile>? LogReader { get; set; }
+
+    /// <summary>The segments and the files of the log that values are read from.</summary>
+    public OpenValueFiles OpenFiles { get; } = new(FullCollection.Begin);
+
     /// <summary>Called on any thread when a read fails. The node must then stop.</summary>
     public Action<Exception>? ReadFailed { get; set; }
 
@@ -69,20 +76,23 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
             return;
         }
 
-        (_unmarked, _unmoved) = (_unmarked + bytes, _unmoved + bytes);
+        _unmarked += bytes;
+        _unmoved += bytes;
         if (!isReplay && _unmarked >= Math.Min(MaxBytesPerMark, _newest / 4))
         {
             log.Mark(root.CurrentRevision);
             _unmarked = 0;
         }
 
-        var waitsForCheckpoint = Interlocked.Add(ref _unsaved, bytes) < memoryBytes && expectsCheckpoint;
+        var unsaved = Interlocked.Add(ref _unsaved, bytes);
+        var waitsForCheckpoint = expectsCheckpoint && unsaved < memoryBytes;
         if (waitsForCheckpoint || _unmoved < _newest || _isMovingToLog || root.Stats.RecordBytes <= memoryBytes)
         {
             return;
         }
 
-        (_unmoved, _isMovingToLog) = (0, true);
+        _unmoved = 0;
+        _isMovingToLog = true;
         executor.Run("values to the log", () =>
         {
             try
@@ -120,6 +130,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
             }
 
             FreeOlderFiles(root, path);
+            OpenFiles.Saved(segments: FrozenSet<string>.Empty, isShort: false);
             Collect(rest);
         }
     }
@@ -142,7 +153,6 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     }
 
     /// <summary>Replaces values with references into the file of a verified segment.</summary>
-    /// <param name="file">The file.</param>
     /// <param name="records">Its records, each with the offset and checksum of its value.</param>
     public void MoveTo(ValueFile file, IEnumerable<(KeyVersion Record, long Offset, uint Checksum)> records)
     {
@@ -180,7 +190,9 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         lock (_moving)
         {
             var worthBytes = Math.Max(WorthCollecting, isIdle ? 0 : storeBytes / CollectedPart);
-            if ((_deletedFiles += bytes) >= (isShort ? WorthCollectingWhenShort : worthBytes))
+            _deletedFiles += bytes;
+            var threshold = isShort ? WorthCollectingWhenShort : worthBytes;
+            if (_deletedFiles >= threshold)
             {
                 BeginCollection();
             }
@@ -192,13 +204,17 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     {
         lock (_moving)
         {
-            var (history, end, newest) = (root.History, root.History.Count, 0L);
+            var history = root.History;
+            var end = root.History.Count;
+            var newest = 0L;
             while (end > 0 && newest < _newest)
             {
-                newest += history[--end].ValueLength;
+                end--;
+                newest += history[end].ValueLength;
             }
 
-            var (changes, bytes) = (new List<KeyVersion>(), 0L);
+            var changes = new List<KeyVersion>();
+            var bytes = 0L;
             for (var i = history.IndexOf(_loggedTo + 1); i < end; i++)
             {
                 if (history[i] is { ValueLength: > 0, InFile: null } change)
@@ -214,7 +230,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
             }
 
             var segments = new ValueSegments();
-            foreach (var missing in log.Move(changes, OpenFile))
+            foreach (var missing in log.Move(changes, OpenLogFile))
             {
                 if (missing.ValueLength < ValueSegments.LargeValueBytes)
                 {
@@ -229,7 +245,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 
     private void Collect(long freed)
     {
-        if ((_freedMemory += freed) >= WorthCollecting && _freedMemory >= GC.GetTotalMemory(forceFullCollection: false) / CollectedPart)
+        _freedMemory += freed;
+        if (_freedMemory >= WorthCollecting && _freedMemory >= GC.GetTotalMemory(forceFullCollection: false) / CollectedPart)
         {
             BeginCollection();
         }
@@ -237,7 +254,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 
     private void BeginCollection()
     {
-        (_freedMemory, _deletedFiles) = (0, 0);
+        _freedMemory = 0;
+        _deletedFiles = 0;
         FullCollection.Begin();
     }
 
@@ -257,14 +275,24 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
             total += record.ValueLength;
         }
 
-        var (stay, bytes, inside, room) = (new HashSet<object>(ReferenceEqualityComparer.Instance), 0L, 0L, total <= memoryBytes ? long.MaxValue : _newest);
+        var stay = new HashSet<object>(ReferenceEqualityComparer.Instance);
+        var bytes = 0L;
+        var inside = 0L;
+        var room = total <= memoryBytes ? long.MaxValue : _newest;
         for (var i = records.Count - 1; i >= 0; i--)
         {
-            if (records[i].ValueLength > 0 && records[i].Place.Holder is byte[] segment && used.Remove(segment, out var here)
-                && here >= segment.Length / 2 && bytes + segment.Length <= room)
+            if (records[i].ValueLength <= 0 || records[i].Place.Holder is not byte[] segment)
+            {
+                continue;
+            }
+
+            var isFirstVisit = used.Remove(segment, out var here);
+            var isHalfUsed = here >= segment.Length / 2;
+            if (isFirstVisit && isHalfUsed && bytes + segment.Length <= room)
             {
                 stay.Add(segment);
-                (bytes, inside) = (bytes + segment.Length, inside + here);
+                bytes += segment.Length;
+                inside += here;
             }
         }
 
@@ -287,7 +315,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     private void MoveToFile(IReadOnlyList<KeyVersion> records, HashSet<object> stay, string path)
     {
         using var reader = new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
-        var written = reader.Open(reader.Bucket(EtcdSchema.KeyBucket) ?? throw new DamagedFileException(path, 0, "its keys are missing"));
+        var bucket = reader.Bucket(EtcdSchema.KeyBucket) ?? throw new DamagedFileException(path, 0, "its keys are missing");
+        var written = reader.Open(bucket);
         var values = OpenFile(path);
         foreach (var record in records)
         {
@@ -321,7 +350,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         var segments = new ValueSegments();
         for (var i = root.History.IndexOf(root.CompactRevision + 1) - 1; i >= 0; i--)
         {
-            if (root.History[i] is var change && change.InFile is { } file && file.Path != path)
+            var change = root.History[i];
+            if (change.InFile is { } file && file.Path != path)
             {
                 change.MoveValue(segments.Add(change.ReadValue().Span));
             }
@@ -334,5 +364,14 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         return record.InFile is null ? record.ReadValue().Span.SequenceEqual(found) : checksum == record.Checksum;
     }
 
-    private CheckpointValues OpenFile(string path) => new(disk.Open(path, DiskOpen.Read), failure => ReadFailed?.Invoke(failure));
+    private CheckpointValues OpenFile(string path) => ValuesIn(disk.Open(path, DiskOpen.Read));
+
+    private ValueFile OpenLogFile(string path)
+    {
+        var file = disk.Open(path, DiskOpen.Read);
+        var values = LogReader?.Invoke(file) ?? ValuesIn(file);
+        return OpenFiles.Add(values, file.Length);
+    }
+
+    private CheckpointValues ValuesIn(IDiskFile file) => new(file, failure => ReadFailed?.Invoke(failure));
 }

@@ -36,7 +36,6 @@ internal struct KeyCursor
         Bound();
     }
 
-    /// <summary>The current slot.</summary>
     internal readonly object Slot => _leaf!.SlotAt(_index);
 
     /// <summary>Whether the current key is live in the root's newest state.</summary>

@@ -141,10 +141,22 @@ public sealed class MvccRoot : IKvReader
     /// <summary>Hashes the live keys at the start of a range at a revision: see <see cref="KeySlice.Take"/>. The errors are those of a range.</summary>
     internal Outcome<KeySlice> Slice(KeyRange within, long revision, int maxKeys = int.MaxValue, long maxBytes = long.MaxValue)
     {
-        var error = IsPartial
-            ? KvError.TakeoverCopying
-            : revision < CompactRevision ? KvError.Compacted : revision > CurrentRevision ? KvError.FutureRev : KvError.None;
-        return error != KvError.None ? error : KeySlice.Take(_tree, within, revision, maxKeys, maxBytes);
+        if (IsPartial)
+        {
+            return KvError.TakeoverCopying;
+        }
+
+        if (revision < CompactRevision)
+        {
+            return KvError.Compacted;
+        }
+
+        if (revision > CurrentRevision)
+        {
+            return KvError.FutureRev;
+        }
+
+        return KeySlice.Take(_tree, within, revision, maxKeys, maxBytes);
     }
 
     /// <summary>Reads changes from main revision <paramref name="from"/> on. See <see cref="Mvcc.History.Read"/>.</summary>

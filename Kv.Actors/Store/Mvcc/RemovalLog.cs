@@ -3,8 +3,6 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Mvcc;
 
 /// <summary>A record that a compaction has removed from a store.</summary>
-/// <param name="Main">Its main revision.</param>
-/// <param name="Sub">Its sub revision.</param>
 /// <param name="Bytes">Its size, as <see cref="KvWire.BoltBytes"/> counts it.</param>
 internal readonly record struct RemovedRecord(long Main, int Sub, int Bytes)
 {

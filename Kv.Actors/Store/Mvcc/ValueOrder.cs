@@ -27,7 +27,12 @@ internal static class ValueOrder
         Array.Sort(entries, (a, b) =>
         {
             var byValue = Compare(a, b);
-            return byValue != 0 ? (descend ? -byValue : byValue) : a.Version.Key.AsSpan().SequenceCompareTo(b.Version.Key);
+            if (byValue == 0)
+            {
+                return a.Version.Key.AsSpan().SequenceCompareTo(b.Version.Key);
+            }
+
+            return descend ? -byValue : byValue;
         });
         for (var i = 0; i < kvs.Length; i++)
         {

@@ -69,8 +69,11 @@ public static class CorruptionChecker
     {
         var groups = hashes.GroupBy(static member => member.Hash).ToList();
         var majority = groups.Find(group => group.Count(static member => member.IsVoter) > voters / 2);
-        return majority is not null ? [.. hashes.Where(member => member.Hash != majority.Key).Select(static member => member.Member)]
-            : groups.Count > 1 ? [default]
-            : null;
+        if (majority is not null)
+        {
+            return [.. hashes.Where(member => member.Hash != majority.Key).Select(static member => member.Member)];
+        }
+
+        return groups.Count > 1 ? [default] : null;
     }
 }

@@ -359,10 +359,15 @@ public static class EtcdSchema
     private static string Text(Dictionary<string, byte[]> records, string name) =>
         records.TryGetValue(name, out var text) ? Encoding.UTF8.GetString(text) : "";
 
-    private static int DataVersionOf(Dictionary<string, byte[]> cluster) =>
-        !cluster.TryGetValue("kvactorsDataVersion", out var text) ? 1
-        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version
-        : throw Bad("cluster", text);
+    private static int DataVersionOf(Dictionary<string, byte[]> cluster)
+    {
+        if (!cluster.TryGetValue("kvactorsDataVersion", out var text))
+        {
+            return 1;
+        }
+
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : throw Bad("cluster", text);
+    }
 
     private static Lineage LineageOf(Dictionary<string, byte[]> cluster)
     {

@@ -110,6 +110,44 @@ public sealed class LostValueNodeTests : IDisposable
         Assert.Equal(segment, (await Assert.ThrowsAsync<DamagedFileException>(() => KvNodeTests.OpenAsync(_dataDir))).File);
     }
 
+    /// <summary>Regression: the member stopped, and then refused to start on its damaged log.</summary>
+    [Fact]
+    public async Task A_member_continues_without_a_value_in_its_log_and_restarts_after_a_compaction()
+    {
+        const string Settings = "kv { store.value-memory-bytes = 64KiB, persistence.journal { segment-bytes = 128KiB, first-segment-bytes = 128KiB } }";
+        await using (var node = await KvNodeTests.StartAsync(_dataDir, Settings))
+        {
+            await KvNodeTests.PutAsync(node, "other", "intact");
+            await KvNodeTests.PutAsync(node, "k", "superseded");
+            await KvNodeTests.PutAsync(node, "k", "new");
+            for (var filler = 0; filler < 40; filler++)
+            {
+                await KvNodeTests.PutAsync(node, $"filler{filler}", new string('f', 10_000));
+            }
+
+            var keys = node.PublishedState.Current.Kv;
+            await Eventually.HoldsAsync(() => keys.Versions("k"u8.ToArray()).Last().InFile is not null);
+            FlipBit(keys.Versions("k"u8.ToArray()).Last().InFile!.Path, "superseded"u8);
+
+            Assert.Equal(KvError.ValueLost, ReadOld(node, "k"));
+            await Eventually.HoldsAsync(() => node.Setup.Member.Checkpoints.Segments.SavedIndex > 40);
+            var firstFile = Directory.GetFiles(Path.Combine(_dataDir, "member", "wal"), "*.kvwal").Min()!;
+            Assert.True((await node.ProposeAsync<CompactionResponse>(TestRequests.Compact(4, physical: true))).Ok);
+            await Eventually.HoldsAsync(() => !File.Exists(firstFile));
+        }
+
+        await using var restarted = await KvNodeTests.StartAsync(_dataDir, Settings);
+        Assert.Equal("new", TestRequests.Value(restarted.PublishedState.Current, "k"));
+    }
+
+    private static void FlipBit(string path, ReadOnlySpan<byte> text)
+    {
+        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        var content = new byte[RandomAccess.GetLength(file)];
+        RandomAccess.Read(file, content, 0);
+        RandomAccess.Write(file, [(byte)(text[0] ^ 1)], content.AsSpan().IndexOf(text));
+    }
+
     private static KvError ReadOld(KvNode node, string key)
     {
         var query = new RangeQuery(KeyRange.One(TestRequests.Text(key).ToByteArray())) { Revision = 3 };

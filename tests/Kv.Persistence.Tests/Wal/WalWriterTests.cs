@@ -229,6 +229,8 @@ public sealed class WalWriterTests
             });
             Assert.IsType<DiskFullException>(error.InnerException);
             Assert.Contains("no space left", error.Message, StringComparison.Ordinal);
+            var missing = WalFixture.Small.SegmentBytes - (disk.CapacityBytes - disk.UsedBytes);
+            Assert.EndsWith($"Free {missing + (1 << 20)} bytes or more", error.Message, StringComparison.Ordinal);
             Assert.IsType<DiskFullException>(await watching.Housekeeping.Task);   // detected before the segment was needed
         }
 

@@ -285,6 +285,18 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Assert.Equal(10, Assert.Single(Taken().OfType<WatchHubCommand.Applied>()).Changes.Count);
     }
 
+    /// <summary>Regression: a salvage left out the intact writes that were replayed in one batch with a write that needs a lost value.</summary>
+    [Fact]
+    public async Task A_salvage_publishes_each_write_of_a_replayed_batch()
+    {
+        var store = Start(publishesEachWrite: true);
+        var entries = new LogSlice([.. Enumerable.Range(0, 3).Select(_ => Entry(++_index, Put("a", "1"), id: 0, term: 1))]);
+        store.Tell(new StoreCommand.Apply(entries, 1) { IsRecovery = true }, _others.Ref);
+        await _roots.WaitForAsync(_index).AsTask().WaitAsync(Patience);
+        await Settled(store);
+        Assert.Equal([1, 1, 1], Taken().OfType<WatchHubCommand.Applied>().Select(static applied => applied.Changes.Count));
+    }
+
     /// <summary>Regression: after an operator freed space and disarmed the alarm, the next member to restart raised it again.</summary>
     [Fact]
     public async Task Replayed_writes_raise_no_alarm_and_are_reported_once_the_log_is_read()
@@ -321,14 +333,18 @@ public sealed class StoreActorBatchTests : PatientTestKit
     private IActorRef Start(
         int stepRecords = 1000, TimeSpan pause = default, long quota = 0, TimeSpan? applyTurn = null,
         string dispatcher = Dispatchers.DefaultDispatcherId, BackgroundExecutor? executor = null,
-        IActorRef? lessor = null)
+        IActorRef? lessor = null, bool publishesEachWrite = false)
     {
         _machine = new StateMachine(new NodeId(1), quota);
         _roots = new PublishedState(_machine.Root);
         var member = new MemberState(
             _status, _roots, _waiting, new PeerConnectivity(), new ReceivedSnapshots(new SimDisk(1), "/snap"));
         var shared = new SharedServices(_clock, executor ?? BackgroundExecutor.Threads, new NodeMetrics(new MetricsRegistry()));
-        var setup = new StoreActorSetup(member, shared, new StoreLimits(stepRecords, pause, TimeSpan.MaxValue, applyTurn ?? TimeSpan.FromMilliseconds(5)))
+        var limits = new StoreLimits(stepRecords, pause, TimeSpan.MaxValue, applyTurn ?? TimeSpan.FromMilliseconds(5))
+        {
+            PublishesEachWrite = publishesEachWrite,
+        };
+        var setup = new StoreActorSetup(member, shared, limits)
         {
             Machine = _machine,
             Lessor = lessor ?? _others.Ref,

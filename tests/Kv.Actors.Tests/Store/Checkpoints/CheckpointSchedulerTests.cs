@@ -162,4 +162,23 @@ public sealed class CheckpointSchedulerTests
 
     [Fact]
     public void No_checkpoint_starts_before_it_is_due() => Assert.Throws<InvalidOperationException>(_schedule.Begin);
+
+    [Fact]
+    public void A_postponed_checkpoint_is_due_again_after_a_second_and_its_callers_wait_for_that()
+    {
+        var done = new TaskCompletionSource();
+        _schedule.Ask(done);
+        _schedule.Begin();
+        _schedule.Postpone();
+        _schedule.Passed(TimeSpan.FromMilliseconds(900));
+        Assert.Equal((CheckpointPhase.Idle, false), (_schedule.Phase, done.Task.IsCompleted));
+
+        _schedule.Passed(TimeSpan.FromMilliseconds(100));
+        _schedule.Begin();
+        _schedule.End(isStored: true);
+        Assert.True(done.Task.IsCompletedSuccessfully);
+
+        _schedule.Passed(TimeSpan.FromMinutes(1));
+        Assert.Equal(CheckpointPhase.Idle, _schedule.Phase);
+    }
 }

@@ -60,7 +60,7 @@ public sealed class MvccStoreTests
         Assert.Equal(10, _store.Stats.Records);
     }
 
-    /// <summary>The worked example of Kv.Actors/Mvcc/README.md.</summary>
+    /// <summary>The worked example of Kv.Actors/Store/Mvcc/README.md.</summary>
     [Fact]
     public void The_worked_example_of_the_readme_is_true()
     {
