@@ -18,7 +18,6 @@ internal static class GatewayHost
     /// <summary>Builds the server. The caller starts it, and stops it before the node.</summary>
     /// <param name="options">Listeners and limits.</param>
     /// <param name="node">Returns the node. It is not called before the server starts, so the server can be built while the node starts.</param>
-    /// <param name="metrics">The node's metrics.</param>
     /// <param name="logs">Receives the log lines.</param>
     /// <param name="open">Completes when the listeners for clients may be bound; null binds them at once.</param>
     /// <exception cref="InvalidDataException">The certificate for the https listeners cannot be read.</exception>

@@ -15,7 +15,6 @@ internal sealed class MappedGateway : IClientGateway
 
     /// <param name="options">The protocols and their limits.</param>
     /// <param name="node">Requests are refused until the node has started.</param>
-    /// <param name="metrics">The node's metrics.</param>
     /// <param name="application">Provides the loggers and the application's lifetime.</param>
     public MappedGateway(KvServerOptions options, NodeHandle node, NodeMetrics metrics, IServiceProvider application)
     {

@@ -4,9 +4,7 @@ using Kv.Gateway.Config;
 namespace Kv.Gateway;
 
 /// <summary>The inputs of a <see cref="MemberHost"/>.</summary>
-/// <param name="Options">The member's options.</param>
 /// <param name="Node">Receives the node when it has started.</param>
-/// <param name="Metrics">The member's metrics.</param>
 /// <param name="Logs">Creates the loggers of the gateway, the peer network and the takeover.</param>
 /// <param name="Log">Receives the lines about the stages of the start and the stop.</param>
 internal sealed record MemberSetup(KvServerOptions Options, NodeHandle Node, NodeMetrics Metrics, ILoggerProvider Logs, ILogger Log)

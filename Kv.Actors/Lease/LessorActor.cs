@@ -273,7 +273,19 @@ internal sealed class LessorActor : HandlerActor, IWithTimers
         }
 
         var wait = at.Since(now);
-        wait = wait < MinTimer ? MinTimer : wait > MaxTimer ? MaxTimer : wait + MinTimer;
+        if (wait < MinTimer)
+        {
+            wait = MinTimer;
+        }
+        else if (wait > MaxTimer)
+        {
+            wait = MaxTimer;
+        }
+        else
+        {
+            wait += MinTimer;
+        }
+
         _armed = now.Plus(wait);
         Timers.StartSingleTimer(Due.Instance, Due.Instance, wait);
     }

@@ -47,7 +47,6 @@ internal abstract record LessorCommand
 /// <param name="Seconds">The TTL granted, or the remainder checkpointed; 0 for a revocation.</param>
 internal readonly record struct LeaseChange(LeaseChangeKind Kind, LeaseId Lease, long Seconds);
 
-/// <summary>Kinds of lease changes.</summary>
 internal enum LeaseChangeKind
 {
     /// <summary>The lease was granted.</summary>

@@ -13,7 +13,6 @@ internal sealed class RevokeRateLimiter
     private double _tokens;
     private MonotonicTime _filled;
 
-    /// <param name="limits">The bounds.</param>
     /// <param name="now">The time; the bucket starts full.</param>
     public RevokeRateLimiter(LessorLimits limits, MonotonicTime now)
     {

@@ -24,6 +24,7 @@ using Kv.Actors.State;
 using Kv.Actors.Watch;
 using Kv.Persistence.Io;
 using Kv.Persistence.Plugins;
+using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Node;
 
@@ -40,7 +41,7 @@ public sealed partial class KvNode : IAsyncDisposable
     public const string SystemName = "kv";
 
     private readonly NodeSetup _setup;
-    private readonly NodeParts _parts;
+    private readonly RunningCore _parts;
     private readonly DataDirectory _directory;
     private readonly bool _ownsSystem;
     private readonly TemporarySnapshots _snapshots;
@@ -54,7 +55,7 @@ public sealed partial class KvNode : IAsyncDisposable
     {
         var disk = StorageExtension.For(system).Disk;
         (_setup, _directory, _ownsSystem) = (setup, directory, plan.OwnsSystem);
-        _parts = NodeParts.Create(system, setup, actors, topLevel, _stopping.Token);
+        _parts = RunningCore.Create(system, setup, actors, topLevel, _stopping.Token);
         _snapshots = new TemporarySnapshots(disk, directory.SnapPath, setup.Shared.Executor);
         Takeover = new TakeoverReplicator(setup, disk, directory.SnapPath);
         Backup = new BackupFeature(_parts);
@@ -111,16 +112,20 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>The parameters of the node's parts.</summary>
     internal NodeSetup Setup => _setup;
 
+    /// <summary>Runs work outside actors.</summary>
+    internal BackgroundExecutor Executor => _setup.Shared.Executor;
+
     /// <summary>Says how many superseded values are damaged and which compaction removes them; null if there are none.</summary>
     internal string? LostValues => _setup.Member.Checkpoints.Segments.Lost?.Describe();
+
+    /// <summary>The revision of the compaction that removes all of these values; 0 if there are none.</summary>
+    internal long LostValuesEnd => _setup.Member.Checkpoints.Segments.Lost?.End ?? 0;
 
     /// <summary>The earlier states that the continuous backup holds; null without one.</summary>
     internal IPastStates? PastStates => ContinuousBackup.PastStates;
 
-    /// <summary>The continuous backup.</summary>
     internal ContinuousBackupFeature ContinuousBackup { get; }
 
-    /// <summary>The node's actors.</summary>
     internal NodeActors Actors => _parts.Actors;
 
     /// <summary>Reads and writes for the plug-ins of Akka.Persistence.</summary>
@@ -288,11 +293,18 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <exception cref="OperationCanceledException">The caller gave up, or the node stopped.</exception>
     internal async Task DefragmentAsync(CancellationToken cancel)
     {
-        var room = _setup.Member.Checkpoints.Segments.Room;
+        var segments = _setup.Member.Checkpoints.Segments;
+        var room = segments.Room;
         await CheckpointAsync(cancel).ConfigureAwait(false);
         if (room.WantsCheckpoint)
         {
             await CheckpointAsync(cancel).ConfigureAwait(false);
+        }
+
+        if (segments.Values is { } values)
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, _stopping.Token);
+            await values.OpenFiles.Closed.WaitAsync(either.Token).ConfigureAwait(false);
         }
 
         if (room.WhyNoRewrite is { } reason)

@@ -38,8 +38,12 @@ public sealed class MemberRecovery
     /// <param name="hocon">HOCON texts that override <c>hocon/reference.conf</c>. Earlier texts take precedence.</param>
     /// <param name="clock">Provides the timestamps of the files that are written.</param>
     /// <exception cref="InvalidDataException">A setting is missing or out of bounds; the message names it.</exception>
-    public MemberRecovery(IReadOnlyList<string> hocon, IDisk disk, TimeProvider clock) =>
-        (_settings, _disk, _clock) = (KvSettings.Read(NodeBootstrapper.Merge(hocon)), disk, clock);
+    public MemberRecovery(IReadOnlyList<string> hocon, IDisk disk, TimeProvider clock)
+    {
+        _settings = KvSettings.Read(NodeBootstrapper.Merge(hocon));
+        _disk = disk;
+        _clock = clock;
+    }
 
     /// <summary>Whether the settings name a backup to restore.</summary>
     public bool Restores => _settings.RestoreFrom.Length > 0;
@@ -78,7 +82,8 @@ public sealed class MemberRecovery
         var host = HostServices.Real with { IsCopy = true, SalvagesLog = salvagesLog, Inspect = core => replayed.TrySetResult(core.Log.Committed) };
         var node = await KvNode.StartAsync(hocon, new NodeMetrics(new MetricsRegistry()), host).ConfigureAwait(false);
         var applied = AppliedAsync();
-        var isRead = await Task.WhenAny(applied, node.Ended).ConfigureAwait(false) == applied;
+        var first = await Task.WhenAny(applied, node.Ended).ConfigureAwait(false);
+        var isRead = first == applied;
         var endsAtLostValue = salvagesLog && node.Setup.Member.Checkpoints.Segments.HasStopped;
         if ((isRead || endsAtLostValue) && node.PublishedState.Current.Members.Count > 0)
         {
@@ -86,9 +91,19 @@ public sealed class MemberRecovery
         }
 
         await node.DisposeAsync().ConfigureAwait(false);
-        throw isRead ? new DirectoryNotFoundException("this member holds no data") : new InvalidDataException((await node.Ended.ConfigureAwait(false)).Reason);
+        if (isRead)
+        {
+            throw new DirectoryNotFoundException("this member holds no data");
+        }
 
-        async Task AppliedAsync() => await node.PublishedState.WaitForAsync(await replayed.Task.ConfigureAwait(false)).ConfigureAwait(false);
+        var exit = await node.Ended.ConfigureAwait(false);
+        throw new InvalidDataException(exit.Reason);
+
+        async Task AppliedAsync()
+        {
+            var committed = await replayed.Task.ConfigureAwait(false);
+            await node.PublishedState.WaitForAsync(committed).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Returns the lineage of a state: its id and how it began.</summary>
@@ -109,21 +124,29 @@ public sealed class MemberRecovery
         SetAsideData.RefuseInterrupted(_disk, directory);
         var later = LaterBackups();
         var highest = later.Select(static backup => backup.Revision).Append(_current?.Kv.CurrentRevision ?? 0).Max();
-        var lineage = Lineage.None with { FirstRevision = BumpsRevision ? Lineage.RevisionAbove(highest, _clock.GetUtcNow().ToUnixTimeMilliseconds()) : 0 };
+        var firstRevision = BumpsRevision ? Lineage.RevisionAbove(highest, _clock.GetUtcNow().ToUnixTimeMilliseconds()) : 0;
+        var lineage = Lineage.None with { FirstRevision = firstRevision };
         var setAside = SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set));
         lineage = BackupHistory.GiveUp(lineage.Replacing([.. setAside]), later);
-        ForcedCluster.Order(_disk, _settings, _current is { } state ? lineage.Replacing(state.Lineage, state.Kv.CurrentRevision) : lineage);
+        if (_current is { } state)
+        {
+            lineage = lineage.Replacing(state.Lineage, state.Kv.CurrentRevision);
+        }
+
+        ForcedCluster.Order(_disk, _settings, lineage);
     }
 
     /// <summary>Names a backup in the member's backup directory that has data which <see cref="UseCurrent"/> lacks; null if there is none.</summary>
     public string? FindLaterBackup() => LaterBackups() is [var later, ..] ? RestorePlan.Describe(later, _current!.Lineage) : null;
 
     /// <summary>Names another member whose backups show that it has already continued alone from this member's lineage; null if there is none.</summary>
-    internal string? FindForcedMember() => LaterBackups()
-        .Where(backup => backup.Lineage.Origin == LineageOrigin.Forced && backup.Lineage.Replaces(_current!.Lineage))
-        .Where(backup => !backup.Members.All.Any(member => member.IsAt([.. _settings.AdvertisePeerUrls])))
-        .SelectMany(static backup => backup.Members.All)
-        .FirstOrDefault()?.Label;
+    internal string? FindForcedMember()
+    {
+        var forced = LaterBackups().Where(backup => backup.Lineage.Origin == LineageOrigin.Forced && backup.Lineage.Replaces(_current!.Lineage));
+        var withoutSelf = forced.Where(backup => !backup.Members.All.Any(member => member.IsAt([.. _settings.AdvertisePeerUrls])));
+        var others = withoutSelf.SelectMany(static backup => backup.Members.All);
+        return others.FirstOrDefault()?.Label;
+    }
 
     /// <summary>Reads the backup file that the settings name, and changes nothing.</summary>
     /// <exception cref="InvalidDataException">
@@ -134,10 +157,11 @@ public sealed class MemberRecovery
     /// <summary>Like <see cref="ReadBackup()"/>, and also downloads a continuous backup. <see cref="DeleteDownload"/> must follow in any case.</summary>
     /// <param name="host">Opens the bucket or directory.</param>
     /// <param name="downloading">Called with the location and the point before the download begins.</param>
+    /// <param name="reporter">See <see cref="ContinuousRestore.FindAsync"/>.</param>
     /// <exception cref="IOException">The bucket or the disk has failed.</exception>
-    internal async Task<BackupSummary> ReadBackupAsync(HostServices host, Action<string>? downloading = null)
+    internal async Task<BackupSummary> ReadBackupAsync(HostServices host, Action<string>? downloading = null, RestoreReporter? reporter = null)
     {
-        var plan = await RestorePlan.CreateAsync(host with { Disk = _disk, Clock = _clock }, _settings, _current).ConfigureAwait(false);
+        var plan = await RestorePlan.CreateAsync(host with { Disk = _disk, Clock = _clock }, _settings, _current, reporter).ConfigureAwait(false);
         _download = plan.Continuous;
         if (_download is not null && plan.WhyNotHere is null)
         {
@@ -158,8 +182,10 @@ public sealed class MemberRecovery
             throw new InvalidDataException(why);
         }
 
-        Lineage[] replaced = [IdentityFile.TryRead(_disk, _settings.DataDir)?.Lineage ?? Lineage.None, _current?.Lineage ?? Lineage.None];
-        _backup = RestoredBackup.Read(_disk, plan, LineageOrigin.Restore, replaced, BumpsRevision ? _current?.Kv.CurrentRevision ?? 0 : null, _clock);
+        Lineage[] replaced = [StoredLineage(), _current?.Lineage ?? Lineage.None];
+        var currentRevision = _current?.Kv.CurrentRevision ?? 0;
+        long? seenRevision = BumpsRevision ? currentRevision : null;
+        _backup = RestoredBackup.Read(_disk, plan, LineageOrigin.Restore, replaced, seenRevision, _clock);
         string?[] warnings =
         [
             plan.Note,
@@ -187,11 +213,8 @@ public sealed class MemberRecovery
             SetAsideData.PutBack(_disk, directory, unfinished);
         }
 
-        // After an interrupted restore, the files in use may be part of the backup. The member's own data is then in the set that the first run named.
         SetAsideData.Complete(_disk, directory);
-        var original = SetAsideData.InterruptedSet(_disk, directory) is { } earlier && (earlier == 0 || SetAsideData.HasFiles(_disk, directory, earlier))
-            ? earlier
-            : SetAsideData.NextSet(_disk, directory);
+        var original = SetOfOwnData(directory);
         SetAsideData.Exchange(_disk, directory, "kvactors recover --restore-from", original, () =>
         {
             SetAsideData.SetAside(_disk, directory);
@@ -255,17 +278,21 @@ public sealed class MemberRecovery
     /// <exception cref="StorageException">The member runs.</exception>
     public bool PutBack(int number)
     {
-        if (!ListSetAside().Any(set => set.Number == number))
+        var sets = ListSetAside();
+        if (!sets.Any(set => set.Number == number))
         {
             throw new InvalidDataException(FormattableString.Invariant($"{_settings.DataDir} has no set {number} to put back"));
         }
 
         using var directory = Open();
         HasBegun = true;
-        var (displaced, back) = (IdentityFile.TryRead(_disk, _settings.DataDir)?.Lineage ?? Lineage.None, SetAsideData.LineageOf(_disk, directory, number));
+        var displaced = StoredLineage();
+        var back = SetAsideData.LineageOf(_disk, directory, number);
 
         // Once files are being renamed, the identity in use may be the set's own, and the first run has already decided about the marker.
-        var needsMarker = SetAsideData.Unfinished(_disk, directory) is null && displaced.Id != 0 && !back.Matches(displaced.Tag) && !back.Replaces(displaced);
+        var isFirstRun = SetAsideData.Unfinished(_disk, directory) is null;
+        var hasOtherLineageServed = displaced.Id != 0 && !back.Matches(displaced.Tag) && !back.Replaces(displaced);
+        var needsMarker = isFirstRun && hasOtherLineageServed;
         SetAsideData.Exchange(_disk, directory, "kvactors recover --put-back", number, () =>
         {
             if (needsMarker)                                   // into the set, so that a crash cannot put the data back without it
@@ -278,12 +305,46 @@ public sealed class MemberRecovery
         return SplitMarker.Read(_disk, _settings.DataDir) is null;
     }
 
-    private int? SetToComplete(DataDirectory directory) => SetAsideData.Unfinished(_disk, directory)
-        ?? (SetAsideData.InterruptedSet(_disk, directory) is { } set && SetAsideData.HasFiles(_disk, directory, set) ? set : null);
+    private Lineage StoredLineage() => IdentityFile.TryRead(_disk, _settings.DataDir)?.Lineage ?? Lineage.None;
 
-    private IReadOnlyList<StoredBackup> LaterBackups() => _current is not { } state ? [] : BackupSearch.NewerThan(
-        _disk, _settings.Backup.Directory, new StoredBackup("", state.Kv.CurrentRevision, state.Lineage, state.Members),
-        BackupOwner.Of(_settings, state.Lineage.Cluster));
+    /// <summary>Returns the set that holds, or will hold, the data from before a restore; 0 if the member had none.</summary>
+    private int SetOfOwnData(DataDirectory directory)
+    {
+        // After an interrupted restore, the files in use may be part of the backup. The member's own data is then in the set that the first run named.
+        if (SetAsideData.InterruptedSet(_disk, directory) is { } earlier)
+        {
+            var hadNoData = earlier == 0;
+            if (hadNoData || SetAsideData.HasFiles(_disk, directory, earlier))
+            {
+                return earlier;
+            }
+        }
+
+        return SetAsideData.NextSet(_disk, directory);
+    }
+
+    private int? SetToComplete(DataDirectory directory)
+    {
+        if (SetAsideData.Unfinished(_disk, directory) is { } unfinished)
+        {
+            return unfinished;
+        }
+
+        var interrupted = SetAsideData.InterruptedSet(_disk, directory);
+        return interrupted is { } set && SetAsideData.HasFiles(_disk, directory, set) ? set : null;
+    }
+
+    private IReadOnlyList<StoredBackup> LaterBackups()
+    {
+        if (_current is not { } state)
+        {
+            return [];
+        }
+
+        var present = new StoredBackup("", state.Kv.CurrentRevision, state.Lineage, state.Members);
+        var owner = BackupOwner.Of(_settings, state.Lineage.Cluster);
+        return BackupSearch.NewerThan(_disk, _settings.Backup.Directory, present, owner);
+    }
 
     private DataDirectory Open() => DataDirectory.Open(_disk, _settings.DataDir, _settings.WalDir, isForced: true);
 

@@ -53,7 +53,9 @@ internal sealed class NodeBootstrapper
 
     private NodeBootstrapper(Config config, ActorSystem? given, NodeMetrics metrics, HostServices host)
     {
-        (_host, _metrics, _wait) = (host, metrics, new DiskWait(host.Clock));
+        _host = host;
+        _metrics = metrics;
+        _wait = new DiskWait(host.Clock);
         _settings = KvSettings.Read(config);
         _systems = new ActorSystemPlan(config, _settings, given, host);
         _disk = _settings.UnsafeNoFsync ? new UnsyncedDisk(host.Disk) : host.Disk;
@@ -97,7 +99,8 @@ internal sealed class NodeBootstrapper
         }
 
         var locked = await LockedDirectory.OpenAsync(_disk, _settings, _host).ConfigureAwait(false);
-        var directory = _directory = locked.Directory;
+        var directory = locked.Directory;
+        _directory = directory;
         var checkpoints = ICheckpointStore.For(_disk, directory.SnapPath, RaftActor.Id, _settings.StoreFiles);
         if (!locked.IsUnusable)
         {
@@ -106,7 +109,8 @@ internal sealed class NodeBootstrapper
 
         var (system, transport) = await ConnectAsync(locked.Settings).ConfigureAwait(false);
 
-        var start = _start = new MemberStart(locked, _disk, system, transport, _host);
+        var start = new MemberStart(locked, _disk, system, transport, _host);
+        _start = start;
         var plan = await start.DecideAsync().ConfigureAwait(false);
         if (plan is StartPlan.Rejoin { Old: not null })
         {
@@ -120,7 +124,8 @@ internal sealed class NodeBootstrapper
         transport.Identify(member.Identity.Cluster, member.Identity.Member, member.Incarnations.Current);
         _topLevel = new TopLevelActors(system);
         _topLevel.Start(ActorProps.Of(() => new NodeSupervisorActor(setup)), "node");
-        var node = new KvNode(system, _systems, setup, await setup.Started.Task.ConfigureAwait(false), directory, _topLevel);
+        var parts = await setup.Started.Task.ConfigureAwait(false);
+        var node = new KvNode(system, _systems, setup, parts, directory, _topLevel);
         node.Start();
         return node;
     }
@@ -135,16 +140,20 @@ internal sealed class NodeBootstrapper
         }
 
         var listening = _transport is null ? Task.CompletedTask : Task.Run(_transport.ListenAsync);
-        var system = _system = _systems.OpenSystem(_transport);
+        var system = _systems.OpenSystem(_transport);
+        _system = system;
         var transport = _host.Transport ?? _transport ?? (IPeerTransport)new NoPeerTransport();
         transport.Attach(system);                              // before anything can fail: a simulation needs the system to notice the end of the process
         await listening.ConfigureAwait(false);
         _ = system.Materializer();                             // create it now, so that the first stream does not block its thread waiting for it
 
         var storage = StorageExtension.For(system);
-        (storage.Disk, storage.Executor, storage.Clock) = (_disk, _host.Executor, _host.Clock);
+        storage.Disk = _disk;
+        storage.Executor = _host.Executor;
+        storage.Clock = _host.Clock;
         storage.ReplayThrottle = _host.Executor.HasThreads ? new ReplayThrottle(RaftActor.Id, MaxReadAheadBytes) : null;
-        (storage.WalObserver, storage.CheckpointObserver) = (new WalObserver(_metrics, _wait, system), new CheckpointMetrics(_metrics));
+        storage.WalObserver = new WalObserver(_metrics, _wait, system);
+        storage.CheckpointObserver = new CheckpointMetrics(_metrics);
         return (system, transport);
     }
 
@@ -163,7 +172,10 @@ internal sealed class NodeBootstrapper
 
     private NodeSetup Compose(StartedMember started, ActorSystem system, DataDirectory directory, IPeerTransport transport, ICheckpointStore checkpoints)
     {
-        var (settings, identity, clock, executor) = (started.Settings, started.Identity, _host.Clock, _host.Executor);
+        var settings = started.Settings;
+        var identity = started.Identity;
+        var clock = _host.Clock;
+        var executor = _host.Executor;
         var machine = new StateMachine(identity.Member, settings.QuotaBytes);
         var member = new MemberState(
             new NodeStatus(identity.Member, identity.Cluster) { Lineage = identity.Lineage },
@@ -212,7 +224,15 @@ internal sealed class NodeBootstrapper
     {
         if (_system is not null)
         {
-            await (_systems.OwnsSystem ? _system.Terminate() : _topLevel?.StopAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+            if (_systems.OwnsSystem)
+            {
+                await _system.Terminate().ConfigureAwait(false);
+            }
+            else if (_topLevel is not null)
+            {
+                await _topLevel.StopAsync().ConfigureAwait(false);
+            }
+
             StorageExtension.For(_system).TakeLog()?.Dispose();
         }
 
@@ -221,7 +241,11 @@ internal sealed class NodeBootstrapper
             await _transport.DisposeAsync().ConfigureAwait(false);
         }
 
-        await (_start?.AbandonAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        if (_start is not null)
+        {
+            await _start.AbandonAsync().ConfigureAwait(false);
+        }
+
         _backupStore?.Dispose();
         _directory?.Dispose();
     }

@@ -116,8 +116,11 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         var hub = Context.ActorOf(watch.WithDispatcher(Dispatcher), "watch");
         var lessor = Context.ActorOf(
             LessorActor.Props(setup.Lessor, setup.Proposer.ForLessor(), settings.ElectionTimeout), "lessor");
-        var storeSetup = new StoreActorSetup(
-            setup.Member, setup.Shared, new StoreLimits(settings.CompactionBatch, settings.CompactionPause, settings.SlowApply, settings.ApplyTurn))
+        var limits = new StoreLimits(settings.CompactionBatch, settings.CompactionPause, settings.SlowApply, settings.ApplyTurn)
+        {
+            PublishesEachWrite = setup.Member.Checkpoints.Segments.Lost is { IsSalvage: true },
+        };
+        var storeSetup = new StoreActorSetup(setup.Member, setup.Shared, limits)
         {
             Machine = setup.Machine,
             Lessor = lessor,

@@ -383,7 +383,6 @@ internal sealed class IntervalTree<T>
             Value = value;
         }
 
-        /// <summary>The value.</summary>
         public T Value { get; }
 
         internal KeyRange Range { get; set; }

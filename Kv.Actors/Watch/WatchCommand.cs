@@ -58,7 +58,6 @@ internal abstract record WatchStreamCommand
     /// <param name="Accepted">Always completes successfully, even when the stream ends.</param>
     public abstract record Request(TaskCompletionSource Accepted) : WatchStreamCommand;
 
-    /// <summary>Create a watcher.</summary>
     public sealed record Create(WatchSpec Spec, TaskCompletionSource Accepted) : Request(Accepted);
 
     /// <summary>Refuse a watcher that the client may not create.</summary>
@@ -66,7 +65,6 @@ internal abstract record WatchStreamCommand
     /// <param name="Accepted">See <see cref="Request"/>.</param>
     public sealed record Refuse(string Reason, TaskCompletionSource Accepted) : Request(Accepted);
 
-    /// <summary>Cancel a watcher.</summary>
     public sealed record Cancel(long WatchId, TaskCompletionSource Accepted) : Request(Accepted);
 
     /// <summary>Report progress of the whole stream.</summary>
@@ -78,7 +76,6 @@ internal abstract record WatchStreamCommand
     /// <summary>From the flow: the client can now take the responses that are waiting; see <see cref="WatchDemand"/>.</summary>
     public sealed record Pull : WatchStreamCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly Pull Instance = new();
     }
 
@@ -103,21 +100,18 @@ internal abstract record WatchStreamCommand
     /// <summary>From the stream's own timer: report progress.</summary>
     public sealed record ProgressTick : WatchStreamCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly ProgressTick Instance = new();
     }
 
     /// <summary>From the hub, before any event of a later revision: users or permissions have changed.</summary>
     public sealed record AccessChanged : WatchStreamCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly AccessChanged Instance = new();
     }
 
     /// <summary>From the stream itself: continue reading history, after other streams had a turn.</summary>
     public sealed record ReadHistory : WatchStreamCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly ReadHistory Instance = new();
     }
 

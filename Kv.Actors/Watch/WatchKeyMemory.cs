@@ -13,7 +13,6 @@ internal sealed class WatchKeyMemory(long limit)
 
     private long _held;
 
-    /// <summary>Bytes that are held.</summary>
     public long Held => Volatile.Read(ref _held);
 
     /// <summary>The bytes counted for a watcher; 0 for ordinary keys.</summary>

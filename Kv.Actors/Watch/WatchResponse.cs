@@ -77,7 +77,7 @@ public readonly struct WatchResponse
     public bool IsCanceled => Kind is WatchResponseKind.Refused or WatchResponseKind.Canceled or WatchResponseKind.Compacted;
 
     /// <summary>The batch, if the response has exactly its events.</summary>
-    internal EventBatch? WholeBatch => Count == 0 ? null : _payload as EventBatch is { } batch && batch.Count == Count ? batch : null;
+    internal EventBatch? WholeBatch => Count != 0 && _payload is EventBatch batch && batch.Count == Count ? batch : null;
 
     private int From { get; }
 

@@ -7,7 +7,6 @@ namespace Kv.Actors.Watch;
 
 /// <summary>The parameters of a <see cref="WatchStreamActor"/>.</summary>
 /// <param name="Limits">Bounds of the stream.</param>
-/// <param name="Hub">The watch hub.</param>
 /// <param name="Published">The root last published; called from the stream's thread.</param>
 /// <param name="Write">Writes a batch to the client and flushes. Never called again before its task ends, nor after
 /// <paramref name="Ended"/>.</param>
@@ -109,7 +108,6 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
     /// <summary>Whether responses are queued for the client, or history remains to be read for it.</summary>
     private bool HasMore => _core.QueuedResponses > 0 || _core.HasUnsynced;
 
-    /// <summary>Creates the actor's <c>Props</c>.</summary>
     public static Props Props(WatchStreamSetup setup) => ActorProps.Of(() => new WatchStreamActor(setup));
 
     /// <inheritdoc/>

@@ -26,7 +26,7 @@ public sealed class WatchStreamCore
     /// <summary>The reason for refusing a watcher when the memory for long keys is used up.</summary>
     public const string LongKeysReason = "rpc error: code = ResourceExhausted desc = etcdserver: too many watches of long keys";
 
-    /// <summary>The reason for ending a watcher whose next event needs a lost value.</summary>
+    /// <summary>The reason for ending a watcher whose next event needs a lost value. Other requests get the same text.</summary>
     internal const string LostValueReason = "kvactors: the value of an old revision is damaged on this member's disk";
 
     private readonly WatchLimits _limits;
@@ -357,11 +357,18 @@ public sealed class WatchStreamCore
             }
         }
 
+        if (last is not null)
+        {
+            return new WatchBacklog(last.Spec.Range, Math.Max(0, current - last.Next + 1), QueuedBytes, ReadsHistory: true);
+        }
+
         // A synced watcher still has to receive the queued responses, of which the first is the oldest.
-        return last is not null ? new WatchBacklog(last.Spec.Range, Math.Max(0, current - last.Next + 1), QueuedBytes, ReadsHistory: true)
-            : _queue.First is { } first && _watchers.TryGetValue(first.WatchId, out var waiting)
-                ? new WatchBacklog(waiting.Spec.Range, Math.Max(0, current - first.Revision + 1), QueuedBytes, ReadsHistory: false)
-            : new WatchBacklog(null, 0, QueuedBytes, ReadsHistory: false);
+        if (_queue.First is { } first && _watchers.TryGetValue(first.WatchId, out var waiting))
+        {
+            return new WatchBacklog(waiting.Spec.Range, Math.Max(0, current - first.Revision + 1), QueuedBytes, ReadsHistory: false);
+        }
+
+        return new WatchBacklog(null, 0, QueuedBytes, ReadsHistory: false);
     }
 
     /// <summary>Takes queued responses, up to about <paramref name="maxBytes"/> and at least one; null when the queue is empty.</summary>

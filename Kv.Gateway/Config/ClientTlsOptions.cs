@@ -6,7 +6,6 @@ namespace Kv.Gateway.Config;
 internal static class ClientTlsOptions
 {
     /// <summary>Reads the flags.</summary>
-    /// <param name="flags">All flags.</param>
     /// <param name="settings">The result.</param>
     /// <returns>Null on success; otherwise etcd's error text.</returns>
     public static string? Read(FlagValues flags, out TlsSettings? settings)

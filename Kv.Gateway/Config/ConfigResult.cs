@@ -19,7 +19,11 @@ public abstract record ConfigResult
     public sealed record SaveSnapshot(KvServerOptions Options, string File) : ConfigResult;
 
     /// <summary>Print the text on standard output and exit with 0: <c>--version</c>, <c>--help</c>.</summary>
-    public sealed record Print(string Text) : ConfigResult;
+    public sealed record Print(string Text) : ConfigResult
+    {
+        /// <summary>Whether the text is the server's help, before which the program lists its commands.</summary>
+        internal bool IsHelp { get; init; }
+    }
 
     /// <summary>Print the text on standard error and exit.</summary>
     /// <param name="ExitCode">As in etcd: 2 for errors of Go's flag package (unknown flag, unparsable value), otherwise 1.</param>

@@ -26,9 +26,9 @@ public static class ConfigSources
             return refused;
         }
 
-        if (given.Keys.Any(f => (f.AliasOf ?? f.Name) == "help" && FlagText.Bool(given[f]) == true))
+        if (AsksForHelp(given))
         {
-            return new ConfigResult.Print(HelpFormatter.Help());
+            return new ConfigResult.Print(HelpFormatter.Help()) { IsHelp = true };
         }
 
         if (given.TryGetValue(EtcdFlags.Find("version")!, out var version) && FlagText.Bool(version) == true)
@@ -142,6 +142,10 @@ public static class ConfigSources
             return string.IsNullOrEmpty(text) ? null : text;
         }
     }
+
+    /// <summary>Whether the flags of a command line include <c>--help</c> or <c>-h</c>.</summary>
+    internal static bool AsksForHelp(Dictionary<EtcdFlag, string> given) =>
+        given.Any(static pair => (pair.Key.AliasOf ?? pair.Key.Name) == "help" && FlagText.Bool(pair.Value) == true);
 
     /// <summary>
     /// Applies one node's section of a HOCON file that configures several nodes. When <c>KV_NODE</c> is NAME, values under <c>kv-nodes.NAME</c> override the

@@ -12,7 +12,6 @@ internal sealed class FlagValues(IReadOnlyDictionary<string, string> given)
     /// <summary>This member's name, which is never empty.</summary>
     public string MemberName => Text("name") is { Length: > 0 } name ? name : "default";
 
-    /// <summary>The text of a flag.</summary>
     public string Text(string name) => given.TryGetValue(name, out var text) ? text : EtcdFlags.Find(name)!.Default;
 
     /// <summary>Whether a boolean flag is true.</summary>

@@ -34,25 +34,38 @@ internal static partial class HoconStatements
     /// <exception cref="FormatException">A statement is malformed; the message names its line.</exception>
     public static void Check(string text)
     {
-        var (expected, line, lists, key, keyLine) = (Expected.Key, 1, 0, "", 0);
+        var expected = Expected.Key;
+        var line = 1;
+        var openLists = 0;
+        var key = "";
+        var keyLine = 0;
         foreach (Match token in Token.Matches(text))
         {
-            var (isWord, sign) = (token.Groups["word"].Success, token.Groups["newline"].Success ? "\n" : token.Groups["sign"].Value);
-            line += sign == "\n" ? 1 : token.ValueSpan.Count('\n');
-            lists += sign == "[" ? 1 : sign == "]" ? -1 : 0;
+            var isWord = token.Groups["word"].Success;
+            var isNewline = token.Groups["newline"].Success;
+            var sign = isNewline ? "\n" : token.Groups["sign"].Value;
+            line += isNewline ? 1 : token.ValueSpan.Count('\n');
+            openLists += sign switch
+            {
+                "[" => 1,
+                "]" => -1,
+                _ => 0,
+            };
             if (sign is "\"" or "\0")
             {
                 return;
             }
 
-            if (lists > 0 || (!isWord && sign.Length == 0))
+            var isComment = !isWord && sign.Length == 0;
+            if (openLists > 0 || isComment)
             {
                 continue;
             }
 
             if (isWord && expected == Expected.Key)
             {
-                (key, keyLine) = (token.Value, line);
+                key = token.Value;
+                keyLine = line;
             }
 
             expected = (expected, isWord ? "word" : sign) switch
@@ -70,14 +83,24 @@ internal static partial class HoconStatements
             };
         }
 
-        if (lists == 0 && expected is (Expected.Assignment or Expected.AssignmentOnNextLine))
+        if (openLists == 0 && expected is (Expected.Assignment or Expected.AssignmentOnNextLine))
         {
             throw NoValue(key, keyLine);
         }
     }
 
-    private static FormatException NoValue(string key, int line) => new(
-        key == "include" ? $"line {line}: include is not supported: put all settings into one file"
-        : key.StartsWith(';') || key.StartsWith("/*", StringComparison.Ordinal) ? $"line {line}: a comment begins with # or //"
-        : $"line {line}: {key} has no value: write {key} = VALUE");
+    private static FormatException NoValue(string key, int line)
+    {
+        if (key == "include")
+        {
+            return new FormatException($"line {line}: include is not supported: put all settings into one file");
+        }
+
+        if (key.StartsWith(';') || key.StartsWith("/*", StringComparison.Ordinal))
+        {
+            return new FormatException($"line {line}: a comment begins with # or //");
+        }
+
+        return new FormatException($"line {line}: {key} has no value: write {key} = VALUE");
+    }
 }

@@ -21,7 +21,6 @@ internal abstract partial record YamlNode(long Line)
     /// <summary>Any other single-line value, and everything in quotes.</summary>
     public sealed record Text(long Line, string Value) : YamlNode(Line);
 
-    /// <summary>A sequence.</summary>
     public sealed record Sequence(long Line, IReadOnlyList<YamlNode> Items) : YamlNode(Line);
 
     /// <summary>A mapping. The last of two equal keys wins; keys that differ in case are different.</summary>

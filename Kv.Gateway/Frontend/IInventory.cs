@@ -14,7 +14,6 @@ namespace Kv.Gateway;
 internal sealed record CheckInfo(string Id, string Name, string Type, string Status, string Output, bool IsOfNode);
 
 /// <summary>An instance of a service, or an invalid record that is stored in the place of an instance.</summary>
-/// <param name="Service">The service's name.</param>
 /// <param name="Key">The key of the record.</param>
 /// <param name="Status">One of <see cref="Statuses"/>.</param>
 internal sealed record InstanceInfo(string Service, byte[] Key, string Status)
@@ -47,11 +46,9 @@ internal sealed record InstanceInfo(string Service, byte[] Key, string Status)
 }
 
 /// <summary>A session, which is a lease with a name.</summary>
-/// <param name="Id">Its id.</param>
 /// <param name="Name">A display name.</param>
 /// <param name="Node">The node that it belongs to.</param>
 /// <param name="Ttl">As the client wrote it; empty for none.</param>
-/// <param name="Lease">Its lease.</param>
 internal sealed record SessionInfo(string Id, string Name, string Node, string Ttl, LeaseId Lease);
 
 /// <summary>A key that a session has locked.</summary>

@@ -70,7 +70,6 @@ internal sealed class StopSignals : IDisposable
     /// <inheritdoc/>
     public void Dispose() => Array.ForEach(_registrations, static registration => registration.Dispose());
 
-    /// <summary>Handles one signal.</summary>
     internal void Handle(PosixSignalContext signal)
     {
         signal.Cancel = true;                                  // this class terminates the process

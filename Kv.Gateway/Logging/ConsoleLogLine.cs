@@ -20,7 +20,6 @@ internal static class ConsoleLogLine
 
     private const string Reset = "\x1b[0m", Faint = "\x1b[2m";
 
-    /// <summary>Appends the line.</summary>
     public static void Write(
         IBufferWriter<byte> output, KvLogLevel level, DateTimeOffset time, string message, ReadOnlySpan<LogField> fields, Exception? exception, bool hasColour)
     {

@@ -7,11 +7,10 @@ using Kv.Actors.Settings;
 namespace Kv.Actors.AkkaCluster;
 
 /// <summary>Connects an actor system in the Akka cluster to this member's store: the member's own system, or an application's.</summary>
-/// <param name="node">The member.</param>
 /// <param name="parts">Describes the member's own actor system in the Akka cluster; null if it has none.</param>
 /// <param name="extensions">Runs the extensions in that system.</param>
 /// <param name="attach">Called with each new actor system, before its extensions start.</param>
-internal sealed class AkkaClusterFeature(NodeParts node, AkkaClusterParts? parts, ExtensionHost extensions, Action<ActorSystem> attach) : NodeFeature
+internal sealed class AkkaClusterFeature(RunningCore node, AkkaClusterParts? parts, ExtensionHost extensions, Action<ActorSystem> attach) : NodeFeature
 {
     private AkkaClusterHost? _host;
 

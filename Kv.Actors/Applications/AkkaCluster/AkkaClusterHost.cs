@@ -12,7 +12,6 @@ namespace Kv.Actors.AkkaCluster;
 
 /// <summary>The parts of the actor system that a member has in the Akka cluster.</summary>
 /// <param name="Name">The name that all actor systems in the cluster share.</param>
-/// <param name="Config">The system's configuration.</param>
 /// <param name="Streams">The streams of its Akka.Remote.</param>
 /// <param name="MaxBytes">Size limit of a message.</param>
 /// <param name="Timeouts">When the node is suspended and evicted.</param>

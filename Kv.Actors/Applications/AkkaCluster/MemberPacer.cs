@@ -10,7 +10,6 @@ namespace Kv.Actors.AkkaCluster;
 internal static class MemberPacer
 {
     /// <summary>Creates the pacer; null if throttling is off, or the operating system does not report the CPU time of threads.</summary>
-    /// <param name="setup">The member.</param>
     /// <param name="system">The node's own actor system, for the log.</param>
     public static ActorPacer? Create(NodeSetup setup, ActorSystem system)
     {

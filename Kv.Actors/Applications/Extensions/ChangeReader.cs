@@ -10,8 +10,6 @@ internal static class ChangeReader
     private const int MaxScan = 20_000;
 
     /// <summary>Finds the first revision from <paramref name="next"/> on that changed the range.</summary>
-    /// <param name="root">The state.</param>
-    /// <param name="range">The keys of interest.</param>
     /// <param name="next">The first revision wanted; may be later than the state's.</param>
     /// <returns>The update, or null; and the revision to continue from, which is past the state's revision if the state has no more changes.</returns>
     public static (KvUpdate? Found, long Next) Read(MvccRoot root, KeyRange range, long next)

@@ -25,7 +25,7 @@ internal sealed class ExtensionHost : NodeFeature
 
     /// <summary>Starts nothing yet.</summary>
     /// <param name="areInCluster">Whether the extensions run in the member's actor system in the Akka cluster, instead of the node's own.</param>
-    public ExtensionHost(NodeParts node, IReadOnlyList<ExtensionType> extensions, bool areInCluster)
+    public ExtensionHost(RunningCore node, IReadOnlyList<ExtensionType> extensions, bool areInCluster)
     {
         var (system, actors, setup, reads, leases) = (node.System, node.TopLevel, node.Setup, node.Reads, node.Leases);
         (_setup, _reads, Types) = (setup, reads, extensions);
@@ -147,5 +147,5 @@ internal sealed class ExtensionHost : NodeFeature
     }
 
     private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request)
-        where TResponse : class => _setup.Proposer.ProposeForExtensionAsync<TResponse>(request);
+        where TResponse : class => _setup.Proposer.ProposeWithoutPermissionsAsync<TResponse>(request);
 }

@@ -5,7 +5,6 @@ using Kv.Actors.Settings;
 namespace Kv.Actors.Extensions;
 
 /// <summary>An actor class that runs as an extension.</summary>
-/// <param name="Actor">The class.</param>
 /// <param name="TakesContext">Whether its constructor takes a <see cref="KvContext"/>, rather than nothing.</param>
 internal sealed record ExtensionType(Type Actor, bool TakesContext)
 {
@@ -23,10 +22,15 @@ internal static class ExtensionLoader
     /// <param name="names">Each <c>"Namespace.Class, Assembly"</c>.</param>
     /// <param name="folder">The folder with the assemblies that the service does not have, directly or in subfolders.</param>
     /// <exception cref="InvalidDataException">A class cannot be used. The message names it and says what to do.</exception>
-    public static IReadOnlyList<ExtensionType> Load(IReadOnlyList<string> names, string folder) =>
-        names.Count == 0 ? []
-        : RuntimeBuild.LoadsCode ? LoadFiles(names, folder)
-        : throw RuntimeBuild.Refuse("kv.extensions", "actors from DLL files");
+    public static IReadOnlyList<ExtensionType> Load(IReadOnlyList<string> names, string folder)
+    {
+        if (names.Count == 0)
+        {
+            return [];
+        }
+
+        return RuntimeBuild.LoadsCode ? LoadFiles(names, folder) : throw RuntimeBuild.Refuse("kv.extensions", "actors from DLL files");
+    }
 
     [RequiresUnreferencedCode("Extensions may need code that the service does not reference.")]
     private static List<ExtensionType> LoadFiles(IReadOnlyList<string> names, string folder)
@@ -109,9 +113,17 @@ internal static class ExtensionLoader
             throw Refuse(name, $"the class is not an actor: derive it from ReceiveActor of Akka {typeof(ActorBase).Assembly.GetName().Version?.ToString(3)}");
         }
 
-        return type.GetConstructor([typeof(KvContext)]) is not null ? new ExtensionType(type, TakesContext: true)
-            : type.GetConstructor([]) is not null ? new ExtensionType(type, TakesContext: false)
-            : throw Refuse(name, "it needs a public constructor whose only parameter is a KvContext, or a parameterless one");
+        if (type.GetConstructor([typeof(KvContext)]) is not null)
+        {
+            return new ExtensionType(type, TakesContext: true);
+        }
+
+        if (type.GetConstructor([]) is not null)
+        {
+            return new ExtensionType(type, TakesContext: false);
+        }
+
+        throw Refuse(name, "it needs a public constructor whose only parameter is a KvContext, or a parameterless one");
     }
 
     [RequiresUnreferencedCode("Lists classes that are unknown at build time.")]

@@ -12,7 +12,6 @@ namespace Kv.Actors.Extensions;
 /// <param name="Status">Reports the current leader.</param>
 /// <param name="Clock">Wall and monotonic time.</param>
 /// <param name="Executor">Runs work that must not block the caller.</param>
-/// <param name="Metrics">The extensions' metrics.</param>
 internal sealed record ExtensionServices(
     PublishedState PublishedState, NodeStatus Status, TimeProvider Clock, BackgroundExecutor Executor, ExtensionMetrics Metrics)
 {

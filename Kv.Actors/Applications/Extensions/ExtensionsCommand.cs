@@ -17,9 +17,7 @@ internal abstract record ExtensionsCommand
     public sealed record SubscribeToLeadership(IActorRef Subscriber) : ExtensionsCommand;
 
     /// <summary>A stream or a thread of an extension has failed, outside its actor.</summary>
-    /// <param name="Name">The extension.</param>
     /// <param name="Start">The number of the start that the failure belongs to; later starts are not affected. 0 means the current one.</param>
-    /// <param name="Failure">The cause.</param>
     public sealed record Failed(string Name, int Start, Exception Failure) : ExtensionsCommand;
 
     /// <summary>A reader was so slow that changes which it had not seen yet were compacted.</summary>
@@ -41,7 +39,6 @@ internal abstract record ExtensionsCommand
     /// <summary>Timer: check whether the extensions' threads respond.</summary>
     public sealed record Check : ExtensionsCommand
     {
-        /// <summary>The only instance.</summary>
         public static readonly Check Instance = new();
     }
 }

@@ -23,8 +23,6 @@ public sealed class KvLease : IAsyncDisposable
 
     /// <summary>Takes over a lease that was just granted.</summary>
     /// <param name="services">Renew and revoke it.</param>
-    /// <param name="id">The lease.</param>
-    /// <param name="ttl">Its time to live.</param>
     /// <param name="asked">The time at which the lease was requested.</param>
     /// <param name="ended">Canceled when the extension ends.</param>
     internal KvLease(ExtensionServices services, LeaseId id, TimeSpan ttl, MonotonicTime asked, CancellationToken ended)

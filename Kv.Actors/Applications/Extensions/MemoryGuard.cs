@@ -8,7 +8,6 @@ namespace Kv.Actors.Extensions;
 /// cause, and stopping it frees what it retained. No extension is stopped until a full collection has shown that the memory is not just garbage.
 /// </remarks>
 /// <param name="limit">The size of the live objects, in bytes, at which memory counts as low.</param>
-/// <param name="heap">The process's heap.</param>
 internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
 {
     /// <summary>The limit, as a share of the memory available to the process.</summary>

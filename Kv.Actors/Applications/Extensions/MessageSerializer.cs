@@ -41,10 +41,20 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
     public override int Identifier { get; } = 1;
 
     /// <inheritdoc/>
-    public override string Manifest(object o) =>
-        IsPlain(o)
-            ? o.GetType().FullName!
-            : o is IKvMessage && o.GetType() is { IsGenericType: false } type ? $"{type.FullName}, {type.Assembly.GetName().Name}" : throw Refused(o);
+    public override string Manifest(object o)
+    {
+        if (IsPlain(o))
+        {
+            return o.GetType().FullName!;
+        }
+
+        if (o is IKvMessage && o.GetType() is { IsGenericType: false } type)
+        {
+            return $"{type.FullName}, {type.Assembly.GetName().Name}";
+        }
+
+        throw Refused(o);
+    }
 
     /// <inheritdoc/>
     public override byte[] ToBinary(object obj) =>

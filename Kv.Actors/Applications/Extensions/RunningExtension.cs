@@ -44,10 +44,8 @@ internal sealed class RunningExtension
     /// <summary>The actor; null while there is none.</summary>
     public IActorRef? Actor { get; private set; }
 
-    /// <summary>The actor's context.</summary>
     public KvContext? Context { get; private set; }
 
-    /// <summary>Number of starts.</summary>
     public int Starts { get; private set; }
 
     /// <summary>The failure for which the actor is being stopped.</summary>
@@ -59,7 +57,6 @@ internal sealed class RunningExtension
     /// <summary>Whether the extension has stopped itself.</summary>
     public bool IsDone { get; set; }
 
-    /// <summary>Records a start.</summary>
     public void Started(IActorRef actor, KvContext context, MonotonicTime now)
     {
         (Actor, Context, _startedAt, _allocatedBefore) = (actor, context, now, Thread.AllocatedBytes);

@@ -6,7 +6,7 @@ namespace Kv.Actors.EventStore;
 
 /// <summary>Lets persistent actors keep their events and snapshots in the replicated store.</summary>
 /// <remarks>Akka.Persistence creates the plug-ins by their class names. They find this feature through <see cref="EventStoreExtension"/>.</remarks>
-internal sealed class EventStoreFeature(NodeParts node, ExtensionServices services) : NodeFeature
+internal sealed class EventStoreFeature(RunningCore node, ExtensionServices services) : NodeFeature
 {
     /// <summary>Reads and writes the store.</summary>
     public ExtensionServices Services => services;

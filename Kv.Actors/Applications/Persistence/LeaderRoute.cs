@@ -3,7 +3,6 @@ using Kv.Actors.Model;
 namespace Kv.Actors.EventStore;
 
 /// <summary>The way that a member's proposals take to the leader. A proposal may be lost when it changes.</summary>
-/// <param name="Term">The leader's term.</param>
 /// <param name="ConnectedSince">When the connection to the leader began; null if this member is the leader, or has no connection to it.</param>
 internal readonly record struct LeaderRoute(ulong Term, MonotonicTime? ConnectedSince)
 {
@@ -11,7 +10,6 @@ internal readonly record struct LeaderRoute(ulong Term, MonotonicTime? Connected
     public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Waits until a proposal is answered, or probably lost. A lost proposal would otherwise take the whole request timeout.</summary>
-    /// <param name="answer">The proposal's answer.</param>
     /// <param name="sent">The route before the proposal was sent.</param>
     /// <param name="current">Returns the current route; null while there is no leader.</param>
     /// <param name="clock">Times the checks.</param>

@@ -123,10 +123,15 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     /// <summary>Proposes a write, and stops waiting soon after a change of the leader or of the connection to it.</summary>
     private static async Task<Outcome<TxnResponse>> ProposeAsync(ExtensionServices services, TxnRequest request)
     {
-        var (sent, answer) = (Route(), services.Commit(request));
-        return await LeaderRoute.IsAnsweredAsync(answer, sent, Route, services.Clock).ConfigureAwait(false)
-            ? await answer.ConfigureAwait(false)
-            : throw Failure(Route()?.Term == sent?.Term ? KvError.TimeoutDueToConnectionLost : KvError.LeaderChanged);
+        var sent = Route();
+        var answer = services.Commit(request);
+        var isAnswered = await LeaderRoute.IsAnsweredAsync(answer, sent, Route, services.Clock).ConfigureAwait(false);
+        if (isAnswered)
+        {
+            return await answer.ConfigureAwait(false);
+        }
+
+        throw Failure(Route()?.Term == sent?.Term ? KvError.TimeoutDueToConnectionLost : KvError.LeaderChanged);
 
         LeaderRoute? Route() =>
             services.Status.Raft is { HasLeader: true } raft ? new LeaderRoute(raft.Term, services.Peers.ConnectedSince(new NodeId(raft.Leader))) : null;

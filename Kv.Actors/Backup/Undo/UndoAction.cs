@@ -1,4 +1,4 @@
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>The action for a key that differs from its old state. The first three are writes; the others are reasons to skip the key.</summary>
 internal enum UndoAction

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Kv.Actors.Protos.Etcdserverpb;
 
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>Packs the writes of an undo into transactions within the member's limits.</summary>
 /// <remarks>

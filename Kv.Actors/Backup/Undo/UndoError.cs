@@ -1,6 +1,6 @@
 using Kv.Actors.Adapters.Shared;
 
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>Why an undo was refused or ended, unless it is an error of the store.</summary>
 /// <param name="Kind">The class of the error.</param>

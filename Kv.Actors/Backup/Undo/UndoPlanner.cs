@@ -1,7 +1,7 @@
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>The keys of a store as of a revision that it has not compacted.</summary>
 internal readonly record struct KeysAt(MvccRoot Root, long Revision);
@@ -40,7 +40,12 @@ internal sealed class UndoPlanner(UndoScope scope, KeysAt old, KeysAt current, F
             while (hasOld || hasCurrent)
             {
                 cancel.ThrowIfCancellationRequested();
-                var order = !hasOld ? 1 : !hasCurrent ? -1 : KeyComparer.Compare(olds.Current.Key.AsSpan(), currents.Current.Key);
+                var order = (hasOld, hasCurrent) switch
+                {
+                    (false, _) => 1,
+                    (_, false) => -1,
+                    _ => KeyComparer.Compare(olds.Current.Key.AsSpan(), currents.Current.Key),
+                };
                 var (then, now) = (order <= 0 ? olds.Current : null, order >= 0 ? currents.Current : null);
                 if (!AreEqual(then, now))
                 {
@@ -53,11 +58,28 @@ internal sealed class UndoPlanner(UndoScope scope, KeysAt old, KeysAt current, F
         }
     }
 
-    private UndoAction Decide(KeyVersion? then, KeyVersion? now) =>
-        scope.IsReserved((then ?? now)!.Key) ? UndoAction.Reserved
-        : now is { Lease.IsNone: false } && now.Lease != then?.Lease ? UndoAction.Leased
-        : then is null ? UndoAction.Delete
-        : !then.Lease.IsNone && !leaseExists(then.Lease) ? UndoAction.LeaseGone
-        : now is null ? UndoAction.Recreate
-        : UndoAction.Revert;
+    private UndoAction Decide(KeyVersion? then, KeyVersion? now)
+    {
+        if (scope.IsReserved((then ?? now)!.Key))
+        {
+            return UndoAction.Reserved;
+        }
+
+        if (now is { Lease.IsNone: false } && now.Lease != then?.Lease)
+        {
+            return UndoAction.Leased;
+        }
+
+        if (then is null)
+        {
+            return UndoAction.Delete;
+        }
+
+        if (!then.Lease.IsNone && !leaseExists(then.Lease))
+        {
+            return UndoAction.LeaseGone;
+        }
+
+        return now is null ? UndoAction.Recreate : UndoAction.Revert;
+    }
 }

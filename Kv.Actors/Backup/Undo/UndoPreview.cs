@@ -1,4 +1,4 @@
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>Identifies a preview. With the scope it determines the writes, so the member keeps nothing between a preview and its confirmation.</summary>
 /// <param name="Cluster">The cluster whose revisions these are.</param>

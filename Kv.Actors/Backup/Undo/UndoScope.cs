@@ -1,7 +1,7 @@
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
 
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>The keys that an undo selects. Immutable.</summary>
 /// <remarks>
@@ -41,7 +41,7 @@ internal sealed class UndoScope
     /// <param name="prefixes">May overlap.</param>
     /// <param name="keys">Single keys.</param>
     /// <param name="isAll">Selects all keys.</param>
-    public static Result<UndoScope> Create(IReadOnlyList<byte[]> prefixes, IReadOnlyList<byte[]> keys, bool isAll)
+    public static AdapterResult<UndoScope> Create(IReadOnlyList<byte[]> prefixes, IReadOnlyList<byte[]> keys, bool isAll)
     {
         if (prefixes.Concat(keys).Any(static key => key.Length == 0))
         {

@@ -6,11 +6,10 @@ using Kv.Actors.Replication;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
 
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>Previews and applies undos, which return keys to an earlier state by ordinary writes. Thread-safe.</summary>
 /// <remarks>A caller is authenticated once, because an undo may outlast its token. Its permissions are checked again in every later state.</remarks>
-/// <param name="store">The store client.</param>
 /// <param name="samples">Returns the member's samples of the revision and the time.</param>
 /// <param name="backup">Returns the states of the continuous backup; null without one.</param>
 internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples, Func<IPastStates?> backup)
@@ -22,11 +21,10 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
 
     /// <summary>Compares the selected keys at one linearizable revision with their state at an earlier point. It changes nothing.</summary>
     /// <param name="caller">Needs permission to read all selected ranges.</param>
-    /// <param name="scope">The keys.</param>
     /// <param name="to">A revision or a time, as <see cref="RestorePoint.Parse"/> reads it. An age counts from this member's clock.</param>
     /// <param name="tally">Receives the keys.</param>
     /// <exception cref="OperationCanceledException">The caller has gone.</exception>
-    public Task<Result<UndoPreview>> PreviewAsync(IStoreCaller caller, UndoScope scope, string to, UndoTally tally) =>
+    public Task<AdapterResult<UndoPreview>> PreviewAsync(IStoreCaller caller, UndoScope scope, string to, UndoTally tally) =>
         RunAsync<UndoPreview>(caller, scope, async view =>
         {
             var target = await FindTargetAsync(to, caller.Aborted).ConfigureAwait(false);
@@ -61,7 +59,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
     /// <param name="plan">From the preview, which any member may have made.</param>
     /// <param name="tally">Receives the keys, also those before an error.</param>
     /// <exception cref="OperationCanceledException">The caller has gone.</exception>
-    public Task<Result<UndoPlan>> ApplyAsync(IStoreCaller caller, UndoScope scope, UndoPlan plan, UndoTally tally) =>
+    public Task<AdapterResult<UndoPlan>> ApplyAsync(IStoreCaller caller, UndoScope scope, UndoPlan plan, UndoTally tally) =>
         RunAsync<UndoPlan>(caller, scope, async view =>
         {
             if (plan.Cluster != store.Node.Status.Cluster.Value || plan.Revision > view.Kv.CurrentRevision || plan.To > plan.Revision)
@@ -120,13 +118,13 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
 
     private static bool IsWritable(StoreView view, UndoScope scope) => scope.Ranges.All(range => view.Access.CanWrite(range.Key, range.End));
 
-    private static Result<StoreView> IfReadable(StoreView view, UndoScope scope) =>
+    private static AdapterResult<StoreView> IfReadable(StoreView view, UndoScope scope) =>
         scope.Ranges.All(range => view.Access.CanRead(range.Key, range.End))
             ? view
             : new UndoError(UndoErrorKind.Denied, "permission denied: the user may not read all selected keys");
 
     /// <summary>Authorizes the caller in a linearizable state, and only then runs the work.</summary>
-    private async Task<Result<T>> RunAsync<T>(IStoreCaller caller, UndoScope scope, Func<StoreView, Task<Result<T>>> work)
+    private async Task<AdapterResult<T>> RunAsync<T>(IStoreCaller caller, UndoScope scope, Func<StoreView, Task<AdapterResult<T>>> work)
         where T : notnull
     {
         if (!LearnerRule.Allows(store.Node.Status.Raft, CallKind.Undo))
@@ -153,6 +151,10 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
             var result = await work(view.Value).ConfigureAwait(false);
             return result.Ok ? result : Explained(result.Error);
         }
+        catch (LostValueException)
+        {
+            return KvError.ValueLost;
+        }
         catch (Exception failure) when (failure is InvalidDataException or IOException)
         {
             return new UndoError(UndoErrorKind.Unreachable, $"the old state cannot be read: {RestoreRefusal.MessageOf(failure, "--to")}");
@@ -167,7 +169,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
     private AdapterError Explained(AdapterError error) =>
         error is StoreError { Code: KvError.Timeout } && !store.Node.Status.Raft.HasLeader ? new StoreError(KvError.NoLeader) : error;
 
-    private async Task<Result<StoreView>> ReadAgainAsync(StoreView view, UndoScope scope, CancellationToken cancel)
+    private async Task<AdapterResult<StoreView>> ReadAgainAsync(StoreView view, UndoScope scope, CancellationToken cancel)
     {
         var root = await store.ReadLinearizableAsync(cancel).ConfigureAwait(false);
         if (!root.Ok)
@@ -179,7 +181,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
         return error == KvError.None ? IfReadable(view with { Root = root.Value, Access = access }, scope) : error;
     }
 
-    private async Task<Result<UndoTarget>> FindTargetAsync(string to, CancellationToken cancel)
+    private async Task<AdapterResult<UndoTarget>> FindTargetAsync(string to, CancellationToken cancel)
     {
         var now = store.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         RestorePoint point;
@@ -202,7 +204,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
         };
     }
 
-    private async Task<Result<OldState>> OpenAsync(StoreView view, UndoScope scope, long revision, UndoTally tally, CancellationToken cancel)
+    private async Task<AdapterResult<OldState>> OpenAsync(StoreView view, UndoScope scope, long revision, UndoTally tally, CancellationToken cancel)
     {
         var root = view.Root;
         if (revision < 1 || revision > root.Kv.CurrentRevision)
@@ -234,7 +236,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
         return new OldState(new KeysAt(past.Keys, past.Keys.CurrentRevision), past);
     }
 
-    private Task<T> ScanAsync<T>(Func<T> scan) => store.Node.Setup.Shared.Executor.Run("undo", scan, CancellationToken.None);
+    private Task<T> ScanAsync<T>(Func<T> scan) => store.Executor.Run("undo", scan, CancellationToken.None);
 
     /// <summary>The state to return to, with the backup's state if it comes from there.</summary>
     private sealed record OldState(KeysAt Keys, IPastState? Past) : IDisposable

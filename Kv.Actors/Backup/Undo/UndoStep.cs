@@ -1,6 +1,6 @@
 using Kv.Actors.Model;
 
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>One key that differs from its old state. At least one of the versions exists.</summary>
 /// <param name="Action">What the undo does with the key.</param>

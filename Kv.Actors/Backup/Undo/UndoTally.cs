@@ -1,7 +1,7 @@
 using System.Numerics;
 using Kv.Persistence.Io;
 
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>Counts the keys of an undo by action, and keeps the first few of each. One writer at a time; any thread may read the progress.</summary>
 /// <param name="listedKeys">Number of keys to keep for each action.</param>

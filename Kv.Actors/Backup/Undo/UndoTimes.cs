@@ -3,10 +3,9 @@ using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Node;
 using Kv.Actors.State;
 
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>The revision that an undo returns to.</summary>
-/// <param name="Revision">The revision.</param>
 /// <param name="Note">Tells the user that it may be earlier than the requested time; null if it is exact.</param>
 internal sealed record UndoTarget(long Revision, string? Note = null);
 
@@ -21,10 +20,10 @@ internal static class UndoTimes
 
     /// <param name="time">In milliseconds since 1970.</param>
     /// <param name="backup">Null if the member has no continuous backup.</param>
-    /// <param name="samples">The member's samples.</param>
     /// <param name="clock">Limits the wait for the backup.</param>
     /// <param name="cancel">Cancelled when the caller has gone.</param>
-    public static async Task<Result<UndoTarget>> FindAsync(long time, IPastStates? backup, RevisionTimes samples, TimeProvider clock, CancellationToken cancel)
+    public static async Task<AdapterResult<UndoTarget>> FindAsync(
+        long time, IPastStates? backup, RevisionTimes samples, TimeProvider clock, CancellationToken cancel)
     {
         var why = "It has no continuous backup (--backup-to).";
         var recent = samples.At(time) is { } found && time - found.At <= _maxGapMs ? found : (RevisionNote?)null;

@@ -5,10 +5,9 @@ using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 
-namespace Kv.Actors.Adapters.Undo;
+namespace Kv.Actors.Undo;
 
 /// <summary>Writes the steps of one undo as the calling user, one transaction at a time, so that other clients' writes run in between.</summary>
-/// <param name="store">The store client.</param>
 /// <param name="user">The authenticated user; empty while auth is off. The store checks its current permissions for each transaction.</param>
 /// <param name="previewRevision">Keys that were written after this revision are skipped.</param>
 /// <param name="tally">Receives the outcome of each key.</param>
@@ -152,5 +151,5 @@ internal sealed class UndoWriter(StoreClient store, string user, long previewRev
         tally.Add(UndoPlanner.AreEqual(step.Old, store.LocalState.Kv.Get(step.Key)) ? step : step with { Action = UndoAction.Changed });
 
     /// <summary>Runs work that scans keys or reads values. It must not run on the store's thread, on which a proposal's caller may continue.</summary>
-    private Task<T> RunAsync<T>(Func<T> work) => store.Node.Setup.Shared.Executor.Run("undo", work, CancellationToken.None);
+    private Task<T> RunAsync<T>(Func<T> work) => store.Executor.Run("undo", work, CancellationToken.None);
 }

@@ -32,7 +32,6 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
     /// <summary>The number of requested turns that have not ended. A mailbox requests its next turn before the current one returns.</summary>
     private int _asked;
 
-    /// <summary>The actor's path.</summary>
     public ActorPath Path => path;
 
     /// <summary>Whether the current turn should end before the next message.</summary>

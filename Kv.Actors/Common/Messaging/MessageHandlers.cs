@@ -6,7 +6,6 @@ internal sealed class MessageHandlers
     private readonly List<Func<object, bool>> _handlers = [];
 
     /// <summary>Adds a handler for messages of a type.</summary>
-    /// <param name="handle">Handles a message.</param>
     /// <param name="isMeant">Selects the messages to handle; null for all.</param>
     public void Add<T>(Action<T> handle, Predicate<T>? isMeant = null) => _handlers.Add(message =>
     {

@@ -127,7 +127,12 @@ public static class MetricsText
     {
         if (!double.IsFinite(value))
         {
-            return double.IsNaN(value) ? "NaN" : value > 0 ? "+Inf" : "-Inf";
+            return value switch
+            {
+                double.PositiveInfinity => "+Inf",
+                double.NegativeInfinity => "-Inf",
+                _ => "NaN",
+            };
         }
 
         var text = value.ToString("R", CultureInfo.InvariantCulture);

@@ -149,6 +149,12 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_backup_failures_total</c>: Backups that could not be written or verified.</summary>
     public Counter BackupFailures { get; }
 
+    /// <summary><c>kvactors_backup_newest_revision</c>: Revision of the lineage's newest good backup in the directory; 0 while there is none.</summary>
+    internal Gauge NewestBackupRevision { get; }
+
+    /// <summary><c>kvactors_backup_retention_failing</c>: 1 if outdated backups could not be deleted after the newest one was written.</summary>
+    internal Gauge BackupRetentionFailing { get; }
+
     /// <summary><c>kvactors_continuous_backup_*</c>.</summary>
     internal ContinuousBackupMetrics ContinuousBackup { get; }
 
@@ -375,6 +381,10 @@ public sealed class NodeMetrics
         UnrelatedBackupHistories = registry.Gauge(
             "kvactors_backup_unrelated_histories", "Histories of this cluster in the backup directory that this member's data does not descend from.");
         BackupFailures = registry.Counter("kvactors_backup_failures_total", "Scheduled backups that could not be written or verified.");
+        NewestBackupRevision = registry.Gauge(
+            "kvactors_backup_newest_revision", "Revision of the lineage's newest good backup in this member's directory; 0 while there is none.");
+        BackupRetentionFailing = registry.Gauge(
+            "kvactors_backup_retention_failing", "1 if this member could not delete outdated backups after it had written the newest one.");
         ContinuousBackup = new ContinuousBackupMetrics(registry);
         HeldTurns = registry.Counter(
             "kvactors_akka_held_turns_total", "Number of times a busy actor in the Akka cluster was throttled because the store needed the CPU.");

@@ -98,13 +98,16 @@ public sealed record IncarnationRecord(
     internal static IncarnationRecord Next(
         IncarnationRecord? previous, Incarnation now, long directoryMadeAt, bool isFirst, ulong logIncarnation, FileIdentity logFile, bool isCopied)
     {
-        var doubt = isFirst ? null
-            : previous is null ? "the record of its earlier runs is missing"
-            : isCopied || previous.DirectoryMadeAt != directoryMadeAt ? "its data directory was copied or restored since its last run"
-            : !previous.IsWith(logIncarnation) ? "the log and the data directory are of different runs: one of them was put back to an earlier state"
-            : logIncarnation == previous.LogIncarnation && logFile.IsOtherThan(previous.LogFile)
-                ? "its log's directory was copied or restored since its last run"
-            : previous.Doubt;
+        var doubt = previous switch
+        {
+            _ when isFirst => null,
+            null => "the record of its earlier runs is missing",
+            _ when isCopied || previous.DirectoryMadeAt != directoryMadeAt => "its data directory was copied or restored since its last run",
+            _ when !previous.IsWith(logIncarnation) => "the log and the data directory are of different runs: one of them was put back to an earlier state",
+            _ when logIncarnation == previous.LogIncarnation && logFile.IsOtherThan(previous.LogFile) =>
+                "its log's directory was copied or restored since its last run",
+            _ => previous.Doubt,
+        };
         var earlier = previous is null || isFirst ? [] : previous.Incarnations;
         var incarnation = earlier.IsEmpty || now.Value > earlier[^1] ? now.Value : earlier[^1] + MinStep + (now.Value % MinStep);
         return new IncarnationRecord([.. earlier.TakeLast(MaxIncarnations - 1), incarnation], directoryMadeAt, doubt, previous?.Peers ?? First(now).Peers)

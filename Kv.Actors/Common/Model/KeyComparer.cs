@@ -5,7 +5,6 @@ namespace Kv.Actors.Model;
 /// <summary>The order and equality of keys, everywhere in the service: by unsigned bytes, with a prefix before the keys that extend it.</summary>
 internal sealed class KeyComparer : IEqualityComparer<byte[]>, IComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
-    /// <summary>The only instance.</summary>
     public static readonly KeyComparer Instance = new();
 
     private KeyComparer()

@@ -24,7 +24,7 @@ internal sealed class KeyRanges
     {
         ArgumentNullException.ThrowIfNull(ranges);
         var sorted = ranges.Where(static range => !range.IsEmpty)
-            .Select(static range => new Interval(range.Key, range.IsSingle ? [.. range.Key, 0] : range.IsFromKey ? null : range.End))
+            .Select(static range => new Interval(range.Key, EndOf(range)))
             .ToArray();
         Array.Sort(sorted, static (a, b) => KeyComparer.Compare(a.Start, b.Start));
         var merged = new List<Interval>(sorted.Length);
@@ -97,7 +97,7 @@ internal sealed class KeyRanges
             yield break;
         }
 
-        var end = range.IsSingle ? [.. range.Key, 0] : range.IsFromKey ? null : range.End;
+        var end = EndOf(range);
         for (var at = Math.Max(0, LastFrom(range.Key)); at < _merged.Length; at++)
         {
             var (from, to) = (_merged[at].Start, _merged[at].End);
@@ -133,6 +133,17 @@ internal sealed class KeyRanges
         }
 
         return low;
+    }
+
+    /// <summary>The first key after a range, or null if the range has no upper bound.</summary>
+    private static byte[]? EndOf(KeyRange range)
+    {
+        if (range.IsSingle)
+        {
+            return [.. range.Key, 0];
+        }
+
+        return range.IsFromKey ? null : range.End;
     }
 
     /// <summary>Finds the last range that begins at or before a key; -1 when all begin after it.</summary>

@@ -59,7 +59,12 @@ public sealed class KeyVersion
     public long ModRevision { get; }
 
     /// <summary>Main revision of the put that began this generation; 0 for a tombstone.</summary>
-    public long CreateRevision => _version > 0 ? ModRevision - _sinceCreate : _version == 0 ? 0 : Wide.CreateRevision;
+    public long CreateRevision => _version switch
+    {
+        > 0 => ModRevision - _sinceCreate,
+        0 => 0,
+        _ => Wide.CreateRevision,
+    };
 
     /// <summary>Puts in this generation; 0 for a tombstone.</summary>
     public long Version => _version == IsWide ? Wide.Version : _version;

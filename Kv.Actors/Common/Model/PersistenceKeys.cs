@@ -43,11 +43,21 @@ internal static class PersistenceKeys
     public const string Section = "akka/tag-section/";
 
     /// <summary>Returns the account that a key's bytes belong to.</summary>
-    public static SpaceAccount AccountOf(ReadOnlySpan<byte> key) =>
-        key.Length == 0 || key[0] != (byte)'a' || !key.StartsWith("akka/"u8) ? SpaceAccount.Store
-        : key[5..].StartsWith("event"u8) ? SpaceAccount.Events
-        : key[5..].StartsWith("snapshot"u8) ? SpaceAccount.Snapshots
-        : SpaceAccount.Store;
+    public static SpaceAccount AccountOf(ReadOnlySpan<byte> key)
+    {
+        if (key.Length == 0 || key[0] != (byte)'a' || !key.StartsWith("akka/"u8))
+        {
+            return SpaceAccount.Store;
+        }
+
+        var rest = key[5..];
+        if (rest.StartsWith("event"u8))
+        {
+            return SpaceAccount.Events;
+        }
+
+        return rest.StartsWith("snapshot"u8) ? SpaceAccount.Snapshots : SpaceAccount.Store;
+    }
 }
 
 /// <summary>The quota that a key's bytes count against.</summary>

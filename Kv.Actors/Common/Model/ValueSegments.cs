@@ -28,11 +28,20 @@ internal sealed class ValueSegments : IValueKeeper
 
     /// <summary>Copies a value, unless it is in <see cref="RequestMemory"/> or is a large value that fills its array.</summary>
     /// <param name="value">The value, which must not be modified afterwards.</param>
-    internal ValuePlace Add(ReadOnlyMemory<byte> value) =>
-        value.Length >= RequestMemory.MinValueBytes && RequestMemory.TryFind(value, out var place) ? place
-        : value.Length >= LargeValueBytes && System.Runtime.InteropServices.MemoryMarshal.TryGetArray(value, out var own) && own.Count == own.Array!.Length
-            ? new ValuePlace(own.Array, 0, own.Count)
-            : Add(value.Span);
+    internal ValuePlace Add(ReadOnlyMemory<byte> value)
+    {
+        if (value.Length >= RequestMemory.MinValueBytes && RequestMemory.TryFind(value, out var place))
+        {
+            return place;
+        }
+
+        if (value.Length >= LargeValueBytes && System.Runtime.InteropServices.MemoryMarshal.TryGetArray(value, out var own) && own.Count == own.Array!.Length)
+        {
+            return new ValuePlace(own.Array, 0, own.Count);
+        }
+
+        return Add(value.Span);
+    }
 
     /// <summary>Copies a value.</summary>
     internal ValuePlace Add(ReadOnlySpan<byte> value)

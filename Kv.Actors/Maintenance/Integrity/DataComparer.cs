@@ -102,7 +102,6 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
 /// <summary>The diverged members, and the first keys that differ.</summary>
 /// <param name="Members">The members that differ from the majority; member 0 if there is no majority.</param>
 /// <param name="Where">The keys, and this member's hash of them.</param>
-/// <param name="Self">This member.</param>
 /// <param name="Other">A member with another hash.</param>
 /// <param name="Hash">That hash.</param>
 internal sealed record DataDifference(IReadOnlyList<NodeId> Members, KeySlice Where, NodeId Self, NodeId Other, uint Hash)

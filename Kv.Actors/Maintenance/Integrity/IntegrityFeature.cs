@@ -6,7 +6,7 @@ using Kv.Actors.State;
 namespace Kv.Actors.Integrity;
 
 /// <summary>Compares the members' data by hashes (<c>kv.corruption</c>), and answers the other members' requests for hashes.</summary>
-internal sealed class IntegrityFeature(NodeParts node) : NodeFeature
+internal sealed class IntegrityFeature(RunningCore node) : NodeFeature
 {
     /// <summary>Computes this member's hashes and asks for those of the others.</summary>
     public MemberHashes Hashes { get; } = new(node.Actors.Peers, node.Setup.Member, node.Setup.Shared.Executor);

@@ -10,7 +10,6 @@ using Kv.Actors.State;
 namespace Kv.Actors.Lineages;
 
 /// <summary>Gives a lineage its id: proposes a random id unless another member has, and stores the committed id in the member's identity.</summary>
-/// <param name="setup">The member.</param>
 /// <param name="log">Gets one line when the id is stored.</param>
 internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
 {
@@ -59,15 +58,32 @@ internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
     private Lineage? Next(StoreRoot root)
     {
         var isMixedBootstrap = Own.Tag == Lineage.Empty.Tag && (setup.Member.HasPeerWithoutLineage || root.Members.All.Any(InitialCluster.IsBootstrapped));
-        var next = Own.IsPending && !isMixedBootstrap ? Own
-            : root.DataVersion >= DataVersion.HasLineage && root.Lineage.Id == 0 ? Lineage.None
-            : null;
-        return next is null ? null : next.Replacing(root.Lineage) with
+        Lineage next;
+        if (Own.IsPending && !isMixedBootstrap)
+        {
+            next = Own;
+        }
+        else if (root.DataVersion >= DataVersion.HasLineage && root.Lineage.Id == 0)
+        {
+            next = Lineage.None;
+        }
+        else
+        {
+            return null;
+        }
+
+        var token = next.Token;
+        if (token.Length == 0 && HasOriginalToken)
+        {
+            token = setup.Settings.ClusterToken;
+        }
+
+        return next.Replacing(root.Lineage) with
         {
             Id = NewIdentity.DrawLineageNumber(~setup.Host.Seed, setup.Identity.Member, setup.Incarnations.Current),
             CreatedAt = Math.Max(0, setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds()),
             Cluster = setup.Identity.Cluster,
-            Token = next.Token.Length > 0 ? next.Token : HasOriginalToken ? setup.Settings.ClusterToken : "",
+            Token = token,
         };
     }
 

@@ -6,7 +6,7 @@ using Kv.Actors.Requests;
 namespace Kv.Actors.Lineages;
 
 /// <summary>Gives the cluster's lineage its id: a new lineage before the first member is published, and data of an earlier release later.</summary>
-internal sealed class LineageFeature(NodeParts node) : NodeFeature
+internal sealed class LineageFeature(RunningCore node) : NodeFeature
 {
     private readonly LineageAgreement _agreement = new(node.Setup, node.Logger(nameof(LineageAgreement)));
     private int _isUpdating;

@@ -60,7 +60,7 @@ internal sealed class DiskStallActor : HandlerActor, IWithTimers
         {
             _nextReport = 2 * elapsed;                         // a stall may last for hours, so the reports become rarer
             _log.Warning(
-                "the disk has not answered for {0} ms; until it does, this member does not lead a cluster and stores no writes: {1}",
+                "the disk has not answered for {0} ms; until it does, this member stores no writes: {1}",
                 (long)elapsed.TotalMilliseconds, _settings.WalDir);
         }
     }

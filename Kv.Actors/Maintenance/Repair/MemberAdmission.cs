@@ -15,7 +15,6 @@ namespace Kv.Actors.Repair;
 /// <summary>On the leader, admits processes without data: in place of the member that they were, or as a new member if the cluster should grow.</summary>
 /// <remarks>The process repeats its request until the member list shows its new id. Followers forward the request to the leader.</remarks>
 /// <param name="settings">The learner limit and the cluster size.</param>
-/// <param name="member">This member's state.</param>
 /// <param name="size">The desired members.</param>
 /// <param name="membership">Adds members.</param>
 /// <param name="replace">Asks Raft to replace a member by a learner; Raft ignores this if it cannot do it now.</param>

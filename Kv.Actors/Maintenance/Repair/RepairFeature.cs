@@ -9,7 +9,7 @@ using Kv.Actors.Requests;
 namespace Kv.Actors.Repair;
 
 /// <summary>Replaces members that have lost their data, and keeps the cluster at its configured size (<c>kv.cluster.manage</c>).</summary>
-internal sealed class RepairFeature(NodeParts node) : NodeFeature
+internal sealed class RepairFeature(RunningCore node) : NodeFeature
 {
     private SurplusRemoval? _removal;
 

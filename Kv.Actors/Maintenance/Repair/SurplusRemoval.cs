@@ -11,7 +11,6 @@ using Kv.Actors.Requests;
 namespace Kv.Actors.Repair;
 
 /// <summary>On the leader, removes surplus members one at a time while a healthy majority remains. A surplus leader first transfers leadership.</summary>
-/// <param name="setup">This member.</param>
 /// <param name="size">The desired members.</param>
 /// <param name="membership">Removes members.</param>
 /// <param name="transfer">Hands leadership over.</param>

@@ -32,31 +32,42 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
         if (size.HasNames && first != settings.Name)
         {
             log.Info("this member waits for another one: {0} bootstraps the cluster", first);
-            return (await AskAsync(Timeout.InfiniteTimeSpan, static _ => false).ConfigureAwait(false), initial);
+            var running = await AskAsync(Timeout.InfiniteTimeSpan, static _ => false).ConfigureAwait(false);
+            return (running, initial);
         }
 
-        peers.AsksCallers |= hasServed || hasBackups || settings.RestoreFrom.Length > 0;
-        var patience = peers.Others.Count == 0 ? TimeSpan.Zero : hasServed || hasBackups ? PeerQuestions.JoinTimeout : settings.ElectionTimeout;
+        var mayHaveEarlierData = hasServed || hasBackups;
+        peers.AsksCallers |= mayHaveEarlierData || settings.RestoreFrom.Length > 0;
+        var patienceWithOthers = mayHaveEarlierData ? PeerQuestions.JoinTimeout : settings.ElectionTimeout;
+        var patience = peers.Others.Count == 0 ? TimeSpan.Zero : patienceWithOthers;
         if (size.HasNames && !hasBackups && peers.Others.Count > 0)
         {
             return await CallPodsAsync(initial, hasServed, patience).ConfigureAwait(false);
         }
 
+        PeerMessage.MemberListResponse? answer = null;
         if (peers.AsksCallers && peers.CanBeCalled)
         {
-            return (await ListenAsync(patience > peers.ListenTime ? patience : peers.ListenTime).ConfigureAwait(false), initial);
+            var silence = patience > peers.ListenTime ? patience : peers.ListenTime;
+            answer = await ListenAsync(silence).ConfigureAwait(false);
+        }
+        else if (patience > TimeSpan.Zero)
+        {
+            answer = await AskAsync(patience, static _ => false).ConfigureAwait(false);
         }
 
-        return (patience > TimeSpan.Zero ? await AskAsync(patience, static _ => false).ConfigureAwait(false) : null, initial);
+        return (answer, initial);
     }
 
     /// <summary>Waits until a member answers, or no member with data has called for a while.</summary>
     private async Task<PeerMessage.MemberListResponse?> ListenAsync(TimeSpan silence)
     {
-        for (var reported = ""; ;)
+        var reported = "";
+        while (true)
         {
             _caller = null;
-            if (await AskAsync(silence, static _ => false).ConfigureAwait(false) is { } answer)
+            var answer = await AskAsync(silence, static _ => false).ConfigureAwait(false);
+            if (answer is not null)
             {
                 return answer;
             }
@@ -68,10 +79,11 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
 
             if (caller != reported)
             {
+                reported = caller;
                 log.Warning(
                     "this member has no data, and does not start a new cluster while a member with data calls it: {0}. "
                     + "If that member has the only copy, run kvactors recover there. If its data is obsolete, stop it",
-                    reported = caller);
+                    caller);
             }
         }
     }
@@ -79,11 +91,14 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
     private async Task<(PeerMessage.MemberListResponse? Answer, MemberIdentity Initial)> CallPodsAsync(
         MemberIdentity initial, bool hasServed, TimeSpan patienceAlone)
     {
-        var (wanted, reported) = (await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false), "");
+        var wanted = await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
+        var reported = "";
         while (true)
         {
-            var (roll, before) = (new PodRollCall(settings.Name, [.. settings.InitialMembers.Select(static member => member.Name)]), wanted);
-            var answer = await AskAsync(wanted is { Count: > 1 } ? _rollCall : patienceAlone, question =>
+            var roll = new PodRollCall(settings.Name, [.. settings.InitialMembers.Select(static member => member.Name)]);
+            var before = wanted;
+            var timeout = wanted is { Count: > 1 } ? _rollCall : patienceAlone;
+            var answer = await AskAsync(timeout, question =>
             {
                 roll.Note(question.Name, question.Rejoins);
                 return before is { Count: > 1 } && roll.Silent(before).Count == 0;
@@ -102,14 +117,20 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
             var silent = string.Join(' ', roll.Silent(wanted));
             if (silent.Length == 0)
             {
+                if (wanted.Count > 1)
+                {
+                    return (null, initial);
+                }
+
                 // A single pod leaves out the other initial members, but keeps the cluster id that the full list gives.
-                return (
-                    null, wanted.Count > 1 ? initial : initial with { InitialMembers = [initial.InitialMembers.First(member => member.Id == initial.Member)] });
+                var self = initial.InitialMembers.First(member => member.Id == initial.Member);
+                return (null, initial with { InitialMembers = [self] });
             }
 
             if (silent != reported)
             {
-                log.Warning("this member has no data, and does not start a new cluster while a pod that may have data is silent: {0}", reported = silent);
+                reported = silent;
+                log.Warning("this member has no data, and does not start a new cluster while a pod that may have data is silent: {0}", silent);
             }
         }
     }

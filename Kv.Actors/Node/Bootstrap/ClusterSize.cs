@@ -19,7 +19,9 @@ internal sealed class ClusterSize
     /// <exception cref="InvalidDataException">The settings name a StatefulSet, and this program cannot read any.</exception>
     public ClusterSize(SizeSetting setting, HostServices host, ILoggingAdapter log)
     {
-        (_setting, _host, _log) = (setting, host, log);
+        _setting = setting;
+        _host = host;
+        _log = log;
         if (HasNames && host.ReadStatefulSet is null)
         {
             throw new InvalidDataException($"A setting cannot be used: kv.cluster.size is {setting}, and this program does not read StatefulSets");
@@ -47,7 +49,8 @@ internal sealed class ClusterSize
         try
         {
             var wanted = await _host.ReadStatefulSet!(_setting.StatefulSet, late.Token).ConfigureAwait(false);
-            (_last, _failure) = (new Reading(wanted, _host.Clock.GetTimestamp()), null);
+            _last = new Reading(wanted, _host.Clock.GetTimestamp());
+            _failure = null;
             return wanted;
         }
         catch (Exception failure) when (failure is IOException or OperationCanceledException)

@@ -76,7 +76,8 @@ internal static class EtcdDataMigration
             }
 
             checkpoint.Save(disk, $"{path}/member/snap", clock);
-            IdentityFile.Write(disk, path, identity with { Lineage = new Lineage(0, LineageOrigin.Restore, checkpoint.Basis).Replacing(metadata.Lineage) });
+            var lineage = new Lineage(0, LineageOrigin.Restore, checkpoint.Basis).Replacing(metadata.Lineage);
+            IdentityFile.Write(disk, path, identity with { Lineage = lineage });
             DataDirectory.Claim(disk, path);
             var root = checkpoint.Root;
             return new MigratedEtcdData(index, term, root.Kv.CurrentRevision, root.Kv.Stats.Keys, root.Leases.Count);

@@ -1,5 +1,6 @@
 using Akka.Event;
 using Kv.Actors.Backups;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Peers;
 using Kv.Actors.Settings;
@@ -26,7 +27,8 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
                 log.Warning("this member has no data, and waits for the backup directory before it starts a new cluster: mount or create {0}", directory);
             }
 
-            if (await peers.AskAsync(peers.Question, IsOfRunningCluster, peers.ListenTime).ConfigureAwait(false) is { } answer)
+            var answer = await peers.AskAsync(peers.Question, IsOfRunningCluster, peers.ListenTime).ConfigureAwait(false);
+            if (answer is not null)
             {
                 return new PeerAnswers.Reply(answer);
             }
@@ -35,8 +37,6 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
         }
 
         return new PeerAnswers.Reply(null);
-
-        static bool IsOfRunningCluster(PeerMessage message) => message is PeerMessage.MemberListResponse list && MemberLists.IsRunning(list);
     }
 
     /// <summary>Finds the backup to restore. Later questions also go to its members.</summary>
@@ -45,7 +45,7 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
         RestorePlan plan;
         try
         {
-            plan = await RestorePlan.CreateAsync(host, settings, current: null).ConfigureAwait(false);
+            plan = await FindBackupAsync().ConfigureAwait(false);
         }
         catch (Exception unusable) when (unusable is InvalidDataException or IOException or UnauthorizedAccessException)
         {
@@ -81,6 +81,43 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
     /// <summary>Looks for backups of the cluster that this member would bootstrap.</summary>
     public DiskFacts.FoundBackups FindEarlierBackups(MemberIdentity initial) =>
         new(BackupGuard.Find(host.Disk, settings.Backup, BackupOwner.Of(settings, initial.Cluster)));
+
+    private static bool IsOfRunningCluster(PeerMessage message) => message is PeerMessage.MemberListResponse list && MemberLists.IsRunning(list);
+
+    /// <summary>Searches for the backup. It waits out an outage of the store only as long as no running cluster answers, which needs no backup.</summary>
+    private async Task<RestorePlan> FindBackupAsync()
+    {
+        var outage = host.Executor.Promise();
+        var reporter = new RestoreReporter(host.Clock, Waiting, line => log.Info("{0}", line));
+        using var abandon = CancellationTokenSource.CreateLinkedTokenSource(host.Stopping);
+        var search = RestorePlan.CreateAsync(host with { Stopping = abandon.Token }, settings, current: null, reporter);
+        await Task.WhenAny(search, outage.Task).ConfigureAwait(false);
+        while (!search.IsCompleted && !abandon.IsCancellationRequested)
+        {
+            var running = await peers.AskAsync(peers.Question, IsOfRunningCluster, peers.ListenTime).ConfigureAwait(false);
+            if (running is not null)
+            {
+#pragma warning disable CA1849 // CancelAsync uses the thread pool, which a simulation cannot repeat
+                abandon.Cancel();
+#pragma warning restore CA1849
+            }
+        }
+
+        try
+        {
+            return await search.ConfigureAwait(false);
+        }
+        catch (OperationCanceledException abandoned) when (!host.Stopping.IsCancellationRequested)
+        {
+            throw new IOException($"{settings.RestoreFrom} is unavailable", abandoned);
+        }
+
+        void Waiting(string line)
+        {
+            log.Warning("{0}", line);
+            outage.TrySetResult();
+        }
+    }
 
     /// <summary>Whether this list admits the member only after an operator has added it.</summary>
     private bool NeedsMemberAdd(PeerMessage.MemberListResponse answer) => MemberLists.FindSelf(answer, settings) is { } self

@@ -52,8 +52,13 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
 
         if (initial is not null)
         {
-            return running is not null ? AsInitialMember(initial, running)
-                : peers.BeforeBootstrap is { } waited ? AsInitialMember(waited.Initial, waited.List)
+            if (running is not null)
+            {
+                return AsInitialMember(initial, running);
+            }
+
+            return peers.BeforeBootstrap is { } waited
+                ? AsInitialMember(waited.Initial, waited.List)
                 : new StartPlan.Gather(StartStep.WaitForOtherMembers, initial);
         }
 
@@ -62,8 +67,14 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
             return RejoinAsNewMember();
         }
 
-        return (running ?? peers.ForJoin?.List) is { } answer ? AsJoiningMember(answer)
-            : peers.ForJoin is { } asked ? new StartPlan.Refuse(StartMessages.NoAnswer(asked.AskedUrls, WhyNotRestored))
+        var answer = running ?? peers.ForJoin?.List;
+        if (answer is not null)
+        {
+            return AsJoiningMember(answer);
+        }
+
+        return peers.ForJoin is { } asked
+            ? new StartPlan.Refuse(StartMessages.NoAnswer(asked.AskedUrls, WhyNotRestored))
             : new StartPlan.Gather(StartStep.AskToJoin);
     }
 
@@ -90,9 +101,9 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
             return followed;
         }
 
-        var doubt = initial.InitialMembers.Length == 1 ? null
-            : answer is not null && disk.Stored is { HasServed: true } ? IncarnationRecord.LateStart
-            : IncarnationRecord.FirstStart;
+        var isLate = answer is not null && disk.Stored is { HasServed: true };
+        var doubtWithOthers = isLate ? IncarnationRecord.LateStart : IncarnationRecord.FirstStart;
+        var doubt = initial.InitialMembers.Length == 1 ? null : doubtWithOthers;
         if (!Restores)
         {
             return disk.EarlierBackups switch
@@ -118,13 +129,20 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
         var isRunning = MemberLists.IsRunning(answer);
         if (MemberLists.FindSelf(answer, settings) is not { } self)
         {
-            return settings.Size.IsGiven ? RejoinAsNewMember() : isRunning || IsRestored(answer) ? RefuseNonMember() : null;
+            if (settings.Size.IsGiven)
+            {
+                return RejoinAsNewMember();
+            }
+
+            return isRunning || IsRestored(answer) ? RefuseNonMember() : null;
         }
 
-        var (isInitial, hasServed) = (self.Id == initial.Member, InitialCluster.IsBootstrapped(self));
+        var isInitial = self.Id == initial.Member;
+        var hasServed = InitialCluster.IsBootstrapped(self);
         if (IsRestored(answer) && !hasServed && !self.IsLearner)
         {
-            return disk.Backup?.Plan is not null && isInitial && answer.SenderLineage.IsPending ? null : JoinRestored(self, answer);
+            var restoresToo = disk.Backup?.Plan is not null && isInitial && answer.SenderLineage.IsPending;
+            return restoresToo ? null : JoinRestored(self, answer);
         }
 
         if (!isRunning)
@@ -184,9 +202,14 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
             }
         }
 
-        return InitialCluster.FindSelf(settings.InitialMembers, answer.Members, settings.Name, out var id) is { } mismatch
-            ? new StartPlan.Refuse(StartMessages.InvalidPeerUrls(answer, $"{mismatch}; {StartMessages.JoinAdvice(self, answer, settings)}"))
-            : new StartPlan.Join(NewIdentity.FromAnswer(answer.Members.First(member => member.Id == id), answer));
+        var mismatch = InitialCluster.FindSelf(settings.InitialMembers, answer.Members, settings.Name, out var id);
+        if (mismatch is not null)
+        {
+            return new StartPlan.Refuse(StartMessages.InvalidPeerUrls(answer, $"{mismatch}; {StartMessages.JoinAdvice(self, answer, settings)}"));
+        }
+
+        var added = answer.Members.First(member => member.Id == id);
+        return new StartPlan.Join(NewIdentity.FromAnswer(added, answer));
     }
 
     /// <summary>A late member copies the others' data: the backup directory may by now have a newer backup than the one that they restored.</summary>

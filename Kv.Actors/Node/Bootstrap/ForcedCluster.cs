@@ -29,7 +29,8 @@ public static class ForcedCluster
         var ordered = Ordered(disk, settings);
         Order(disk, settings, ordered);                        // after a crash, the next start must be forced too, even without the flag
         var old = identity.Lineage;
-        identity = identity with { Lineage = (ordered with { Origin = LineageOrigin.Forced, Basis = basis, Token = old.Token }).Replacing(old) };
+        var forced = ordered with { Origin = LineageOrigin.Forced, Basis = basis, Token = old.Token };
+        identity = identity with { Lineage = forced.Replacing(old) };
         if (!identity.Removed)
         {
             return identity;
@@ -82,9 +83,13 @@ public static class ForcedCluster
         var path = OrderIn(settings);
         try
         {
-            return disk.FileExists(path) && Encoding.UTF8.GetString(SmallFile.Read(disk, path)).Split('\n', 2) is [_, var json]
-                ? LineageJson.Parse(json)
-                : Lineage.None;
+            if (!disk.FileExists(path))
+            {
+                return Lineage.None;
+            }
+
+            var lines = Encoding.UTF8.GetString(SmallFile.Read(disk, path)).Split('\n', 2);
+            return lines is [_, var json] ? LineageJson.Parse(json) : Lineage.None;
         }
         catch (JsonException damaged)
         {

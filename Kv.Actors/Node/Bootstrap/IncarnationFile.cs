@@ -23,7 +23,9 @@ internal sealed class IncarnationFile : IDisposable
 
     private IncarnationFile(IDisk disk, string path, BackgroundExecutor executor)
     {
-        (_disk, _path, _executor) = (disk, path, executor);
+        _disk = disk;
+        _path = path;
+        _executor = executor;
         NoticesCopies = disk.IdentityOf(path).Born != 0 || !OperatingSystem.IsLinux();   // elsewhere DataDirectory.MadeAt is a real creation time
         _watch = disk.WatchOpens(path);
     }
@@ -65,7 +67,8 @@ internal sealed class IncarnationFile : IDisposable
     {
         lock (_lock)
         {
-            return _lastSave = SaveAfterAsync(_lastSave, record);
+            _lastSave = SaveAfterAsync(_lastSave, record);
+            return _lastSave;
         }
     }
 
@@ -92,11 +95,16 @@ internal sealed class IncarnationFile : IDisposable
 
     private static FileIdentity IdentityOf(IDisk disk, string path) => disk.FileExists(path) ? disk.IdentityOf(path) : default;
 
-    private static ulong ReadIncarnation(IDisk disk, string path) =>
-        disk.FileExists(path)
-            && ulong.TryParse(Encoding.ASCII.GetString(SmallFile.Read(disk, path)), NumberStyles.None, CultureInfo.InvariantCulture, out var incarnation)
-            ? incarnation
-            : 0;
+    private static ulong ReadIncarnation(IDisk disk, string path)
+    {
+        if (!disk.FileExists(path))
+        {
+            return 0;
+        }
+
+        var text = Encoding.ASCII.GetString(SmallFile.Read(disk, path));
+        return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var incarnation) ? incarnation : 0;
+    }
 
     /// <summary>Reads a record. A damaged record counts as missing, so the member asks the others how long its log was.</summary>
     private static IncarnationRecord? Read(IDisk disk, string path, out bool isCopied)

@@ -17,10 +17,14 @@ internal sealed class InitialCheckpoint
     private readonly RaftEvent.Checkpoint _raft;
     private readonly RebuiltState? _rebuilt;
 
-    private InitialCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ulong basis, RebuiltState? rebuilt) =>
-        (Root, _raft, Basis, _rebuilt) = (root, raft, basis, rebuilt);
+    private InitialCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ulong basis, RebuiltState? rebuilt)
+    {
+        Root = root;
+        _raft = raft;
+        Basis = basis;
+        _rebuilt = rebuilt;
+    }
 
-    /// <summary>The state.</summary>
     public StoreRoot Root { get; }
 
     /// <summary>The basis of the lineage that begins here: the same on every member that restores this database into this cluster.</summary>
@@ -42,11 +46,10 @@ internal sealed class InitialCheckpoint
     {
         var members = identity.InitialMembers;
         var machine = new StateMachine(identity.Member, quotaBytes: 0).CreateEmpty(rebuilt?.Keys);
-        machine.Restore(
-            isRestored ? new WithoutMembers(source) : source,
-            new SnapshotMeta(index, term, isRestored ? ConfState.Empty : new ConfState(members.Select(static member => member.Id.Value))),
-            file: values,
-            keysAreLoaded: rebuilt is not null);
+        var buckets = isRestored ? new WithoutMembers(source) : source;
+        var voters = isRestored ? ConfState.Empty : new ConfState(members.Select(static member => member.Id.Value));
+        machine.Restore(buckets, new SnapshotMeta(index, term, voters), file: values, keysAreLoaded: rebuilt is not null);
+
         // The number of the first term includes the database's hash, which distinguishes clusters restored from different databases.
         // A position in a log identifies its state too, and takes no pass over the values.
         var content = rebuilt?.Position is { } position
@@ -68,8 +71,10 @@ internal sealed class InitialCheckpoint
             throw new InvalidOperationException($"{members.Length} members gave a configuration of {root.ConfState}");
         }
 
-        var basis = Math.Max(members.Aggregate(firstTerm, (sum, member) => TermHistory.NumberOf(sum, member.Id.Value, index)), LineageTag.EmptyBasis + 1);
-        return new InitialCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default), basis, rebuilt);
+        var hash = members.Aggregate(firstTerm, (sum, member) => TermHistory.NumberOf(sum, member.Id.Value, index));
+        var basis = Math.Max(hash, LineageTag.EmptyBasis + 1);
+        var hardState = new HardState(Math.Max(term, lastTerm), 0, index);
+        return new InitialCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, hardState, default), basis, rebuilt);
     }
 
     /// <summary>Lets the values of a large database stay in its file until <see cref="Save"/> copies them, so that they need not fit into memory.</summary>

@@ -6,7 +6,6 @@ namespace Kv.Actors.Bootstrap;
 /// <summary>The first half of a start: locks the data directory and gathers the facts that need neither the network nor an actor system.</summary>
 /// <param name="Directory">The locked directory. The caller disposes it.</param>
 /// <param name="Settings">The settings of this start, in which <c>--force-new-cluster</c> is set only if it takes effect.</param>
-/// <param name="Facts">The facts so far.</param>
 internal sealed record LockedDirectory(DataDirectory Directory, KvSettings Settings, DiskFacts Facts)
 {
     private static readonly TimeSpan _lockRetryDelay = TimeSpan.FromMilliseconds(200);

@@ -151,7 +151,8 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
     {
         var log = _facts.Log!;
         BeginIncarnation(isFirst: plan.Identity?.Log is null && !log.LacksIdentity);
-        return new Outcome(plan.ForcesNewCluster ? Force(plan.Identity) : plan.Identity!, log.After) { Stored = plan.Identity };
+        var identity = plan.ForcesNewCluster ? Force(plan.Identity) : plan.Identity!;
+        return new Outcome(identity, log.After) { Stored = plan.Identity };
     }
 
     /// <summary>Returns the identity of a forced start. If none is stored, it comes from the flags, or is a dummy for a read-only copy.</summary>
@@ -221,7 +222,8 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         var peers = Questions(Incarnation.From(host.Clock));
         SetAsideData.RequireRoom(disk, _directory, old.Identity?.Lineage ?? Lineage.None);
         peers.Add(old.Identity?.Members ?? []);
-        var identity = await new Readmission(_settings, peers, host, _log).RunAsync(reason, old.MayBeLastCopy ? old.Identity : null).ConfigureAwait(false);
+        var lastCopy = old.MayBeLastCopy ? old.Identity : null;
+        var identity = await new Readmission(_settings, peers, host, _log).RunAsync(reason, lastCopy).ConfigureAwait(false);
         SetAsideData.DeleteReplicated(disk, _directory, identity.Lineage);
         SetAsideData.SetAside(disk, _directory);
         IdentityFile.Write(disk, _directory.Root, identity);
@@ -243,14 +245,19 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         }
 
         var logId = StorageExtension.For(system).Log!.Wal.LogId;
-        identity = identity.Log == logId ? identity : identity with { Log = logId, LogAfter = outcome.LogAfter };
+        if (identity.Log != logId)
+        {
+            identity = identity with { Log = logId, LogAfter = outcome.LogAfter };
+        }
+
         if (identity != outcome.Stored)
         {
             IdentityFile.Write(disk, _directory.Root, identity);
             RestoredBackup.End(disk, _directory);
         }
 
-        return new StartedMember(_firstStart is null ? _settings : _settings with { ForceNewCluster = false }, identity, incarnations, file);
+        var settings = _firstStart is null ? _settings : _settings with { ForceNewCluster = false };
+        return new StartedMember(settings, identity, incarnations, file);
     }
 
     private Incarnation BeginIncarnation(bool isFirst)

@@ -14,16 +14,29 @@ internal static class MistakenBootstrap
     public static void Mark(IDisk disk, string dataDir, Guid log) => SmallFile.Write(disk, PathIn(dataDir), Encoding.UTF8.GetBytes($"{log}\n"));
 
     /// <summary>Whether the marker exists, and the operator has not brought the member's real data back since.</summary>
-    public static bool IsIn(IDisk disk, string dataDir) =>
-        disk.FileExists(PathIn(dataDir))
-        && (!disk.FileExists(IdentityFile.PathIn(dataDir)) || (IdentityFile.TryRead(disk, dataDir)?.Log is { } log && log == MarkedLog(disk, dataDir)));
+    public static bool IsIn(IDisk disk, string dataDir)
+    {
+        if (!disk.FileExists(PathIn(dataDir)))
+        {
+            return false;
+        }
+
+        if (!disk.FileExists(IdentityFile.PathIn(dataDir)))
+        {
+            return true;
+        }
+
+        var identity = IdentityFile.TryRead(disk, dataDir);
+        return identity?.Log is { } log && log == MarkedLog(disk, dataDir);
+    }
 
     /// <summary>Deletes the marker and the files of the bootstrap, which contain only the member list.</summary>
     /// <remarks>Files that were set aside stay. If the operator has brought the real data back, only the marker is deleted.</remarks>
     /// <returns>Whether a bootstrap was discarded.</returns>
     public static bool Discard(IDisk disk, DataDirectory directory)
     {
-        var (marker, identity) = (PathIn(directory.Root), IdentityFile.PathIn(directory.Root));
+        var marker = PathIn(directory.Root);
+        var identity = IdentityFile.PathIn(directory.Root);
         if (!disk.FileExists(marker))
         {
             return false;
@@ -58,7 +71,9 @@ internal static class MistakenBootstrap
         foreach (var path in SetAsideData.Current(disk, directory).Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal)))
         {
             using var file = disk.Open(path, DiskOpen.Read);
-            if (SegmentHeader.Read(header[..file.Read(header, 0)], out var segment, out _) is null && segment.LogId != marked)
+            var length = file.Read(header, 0);
+            var problem = SegmentHeader.Read(header[..length], out var segment, out _);
+            if (problem is null && segment.LogId != marked)
             {
                 return true;
             }

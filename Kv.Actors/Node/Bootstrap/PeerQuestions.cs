@@ -53,16 +53,21 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
     /// and the vote of a member without data must not revive it while the member's real cluster answers too.
     /// </summary>
     /// <returns>The answer to follow.</returns>
-    public async Task<PeerMessage.MemberListResponse?> PreferServingAsync(PeerMessage.MemberListResponse? answer) =>
-        answer is { SenderLineage: { IsPending: true, Origin: LineageOrigin.Restore } }
-            ? await AskAsync(Question, static message => message is PeerMessage.MemberListResponse { SenderLineage.IsPending: false }, ListenTime)
-                .ConfigureAwait(false) ?? answer
-            : answer;
+    public async Task<PeerMessage.MemberListResponse?> PreferServingAsync(PeerMessage.MemberListResponse? answer)
+    {
+        if (answer is not { SenderLineage: { IsPending: true, Origin: LineageOrigin.Restore } })
+        {
+            return answer;
+        }
+
+        var serving = await AskAsync(Question, IsOfServingMember, ListenTime).ConfigureAwait(false);
+        return serving ?? answer;
+
+        static bool IsOfServingMember(PeerMessage message) => message is PeerMessage.MemberListResponse { SenderLineage.IsPending: false };
+    }
 
     /// <summary>Repeats a request until a message ends the wait or the timeout expires.</summary>
-    /// <param name="ask">The question.</param>
     /// <param name="isEnough">Whether a message ends the wait. Called for every message, on an actor's thread.</param>
-    /// <param name="timeout">The time limit.</param>
     /// <returns>The member list that ended the wait; null if another kind of message did, or after the timeout.</returns>
     public async Task<PeerMessage.MemberListResponse?> AskAsync(PeerMessage.MemberListRequest ask, Predicate<PeerMessage> isEnough, TimeSpan timeout)
     {

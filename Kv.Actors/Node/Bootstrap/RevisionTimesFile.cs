@@ -90,7 +90,8 @@ internal sealed class RevisionTimesFile(IDisk disk, string path, ClusterId clust
             file.Write(bytes, HeaderBytes + ((long)_notes * NoteBytes));
         }
 
-        (_notes, _crc) = (_notes + 1, crc);
+        _notes++;
+        _crc = crc;
     }
 
     /// <summary>Encodes a whole file.</summary>
@@ -136,8 +137,14 @@ internal sealed class RevisionTimesFile(IDisk disk, string path, ClusterId clust
 
         crc = BinaryPrimitives.ReadUInt32LittleEndian(content[16..]);
         var rest = content[HeaderBytes..];
-        while (rest.Length >= NoteBytes && Crc32C.Append(crc, rest[..16]) is var next && next == BinaryPrimitives.ReadUInt32LittleEndian(rest[16..]))
+        while (rest.Length >= NoteBytes)
         {
+            var next = Crc32C.Append(crc, rest[..16]);
+            if (next != BinaryPrimitives.ReadUInt32LittleEndian(rest[16..]))
+            {
+                break;
+            }
+
             notes.Add(new RevisionNote(BinaryPrimitives.ReadInt64LittleEndian(rest), BinaryPrimitives.ReadInt64LittleEndian(rest[8..])));
             crc = next;
             rest = rest[NoteBytes..];

@@ -32,7 +32,9 @@ internal static class SetAsideData
     /// <exception cref="IOException">It has not; the message says how much is missing.</exception>
     public static void RequireRoom(IDisk disk, DataDirectory directory, Lineage lineage)
     {
-        var missing = Bytes(disk, Current(disk, directory)) - Bytes(disk, Replicated(disk, directory, lineage)) - disk.Space(directory.Root).FreeBytes;
+        var needed = Bytes(disk, Current(disk, directory));
+        var deletable = Bytes(disk, Replicated(disk, directory, lineage));
+        var missing = needed - deletable - disk.Space(directory.Root).FreeBytes;
         if (missing > 0)
         {
             throw new IOException(string.Create(
@@ -59,7 +61,8 @@ internal static class SetAsideData
     /// <returns>The number of the new set; 0 if there was nothing to set aside.</returns>
     public static int SetAside(IDisk disk, DataDirectory directory)
     {
-        var (paths, marker) = (Current(disk, directory), MarkerIn(directory, DataLayout.SettingAside));
+        var paths = Current(disk, directory);
+        var marker = MarkerIn(directory, DataLayout.SettingAside);
         var set = NumberIn(disk, marker) ?? BeginSet(disk, directory, paths);        // after a crash, the rest joins the same set
         if (set > 0)
         {
@@ -151,7 +154,9 @@ internal static class SetAsideData
     /// <returns>The number of the new set; 0 for none.</returns>
     public static int PutBack(IDisk disk, DataDirectory directory, int set)
     {
-        var (marker, identity, replaced) = (MarkerIn(directory, DataLayout.PuttingBack), IdentityFile.PathIn(directory.Root), 0);
+        var marker = MarkerIn(directory, DataLayout.PuttingBack);
+        var identity = IdentityFile.PathIn(directory.Root);
+        var replaced = 0;
         if (Unfinished(disk, directory) is null)
         {
             if (!disk.FileExists(identity + SuffixOf(set)))
@@ -253,10 +258,11 @@ internal static class SetAsideData
 
     private static string MarkerIn(DataDirectory directory, string name) => DataLayout.PathOf(directory.Root, name);
 
-    private static string[]? ReadCommand(IDisk disk, DataDirectory directory) =>
-        MarkerIn(directory, DataLayout.Recovering) is var marker && disk.FileExists(marker)
-            ? Encoding.UTF8.GetString(SmallFile.Read(disk, marker)).Split('\n')
-            : null;
+    private static string[]? ReadCommand(IDisk disk, DataDirectory directory)
+    {
+        var marker = MarkerIn(directory, DataLayout.Recovering);
+        return disk.FileExists(marker) ? Encoding.UTF8.GetString(SmallFile.Read(disk, marker)).Split('\n') : null;
+    }
 
     private static int? NumberIn(IDisk disk, string marker) =>
         disk.FileExists(marker) && int.TryParse(SmallFile.Read(disk, marker), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : null;

@@ -12,7 +12,8 @@ internal static class SplitMarker
     /// <summary>Explains to the operator why the member stops, and how to continue with either side's data.</summary>
     public static string Reason(Lineage own, LineageSide other, KvSettings settings)
     {
-        var (data, wal) = (settings.DataDir, settings.WalDir);
+        var data = settings.DataDir;
+        var wal = settings.WalDir;
         var join = settings.ManagesMembers
             ? $"{RecoveryAdvice.SetAside(data, wal, "replaced")}, and start {settings.Name} again"
             : RecoveryAdvice.Replace(data, wal, name: settings.Name, peerUrls: settings.AdvertisePeerUrls);

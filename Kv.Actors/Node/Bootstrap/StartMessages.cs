@@ -61,9 +61,10 @@ internal static class StartMessages
             return $"the cluster has no member at this member's peer URL: {Join(settings)}";
         }
 
-        var members = answer.Members.Select(member =>
-            new InitialMember(member == self ? settings.Name : member.Name.Length > 0 ? member.Name : $"{member.Id}", member.PeerUrls));
+        var members = answer.Members.Select(member => new InitialMember(member == self ? settings.Name : NameOrId(member), member.PeerUrls));
         return $"the flags must be those that etcdctl member add printed: use --initial-cluster={InitialCluster.Text(members)}";
+
+        static string NameOrId(ClusterMember member) => member.Name.Length > 0 ? member.Name : $"{member.Id}";
     }
 
     private static string Join(KvSettings settings) => RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls);

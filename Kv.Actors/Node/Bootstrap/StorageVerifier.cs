@@ -63,7 +63,10 @@ internal static class StorageVerifier
                 damage.File, damage.Offset,
                 $"{damage.Reason}. This member has no other copy of its content. If the other members of the cluster are serving, replace this member: "
                 + $"{replace}. Otherwise put an intact copy of the file back, or restore a backup: "
-                + RecoveryAdvice.Restore(settings.DataDir, settings.WalDir, settings.Backup.Directory), damage);
+                + $"{RecoveryAdvice.Restore(settings.DataDir, settings.WalDir, settings.Backup.Directory)}. "
+                + "If only values are damaged, you can instead salvage all others, and restore that file: "
+                + RecoveryAdvice.Save(settings.DataDir, settings.WalDir),
+                damage);
         }
     }
 
@@ -145,12 +148,21 @@ internal static class StorageVerifier
 
     private static string? WhyIncomplete(DataDirectory directory, MemberIdentity? identity, JournalLog log, long newestCheckpoint)
     {
-        var (highest, deletedTo) = (log.Highest(RaftActor.Id), log.DeletedTo(RaftActor.Id));
+        var highest = log.Highest(RaftActor.Id);
+        var deletedTo = log.DeletedTo(RaftActor.Id);
         if (identity?.Log is null)
         {
-            return highest > 0 ? $"{directory.WalPath} holds a log of {highest} events, but {directory.Root} has no member identity for it"
-                : identity is null && newestCheckpoint > 0 ? $"{directory.SnapPath} holds checkpoints, but {directory.Root} has no member identity for them"
-                : null;
+            if (highest > 0)
+            {
+                return $"{directory.WalPath} holds a log of {highest} events, but {directory.Root} has no member identity for it";
+            }
+
+            if (identity is null && newestCheckpoint > 0)
+            {
+                return $"{directory.SnapPath} holds checkpoints, but {directory.Root} has no member identity for them";
+            }
+
+            return null;
         }
 
         if (newestCheckpoint > Math.Max(highest, identity.LogAfter))
@@ -159,10 +171,14 @@ internal static class StorageVerifier
                 + "the log is an old copy";
         }
 
-        return newestCheckpoint < Math.Max(deletedTo, identity.LogAfter)
-            ? $"the log in {directory.WalPath} continues from a checkpoint of event {Math.Max(deletedTo, identity.LogAfter)} or later, "
-                + $"which {directory.SnapPath} does not hold"
-            : null;
+        var neededCheckpoint = Math.Max(deletedTo, identity.LogAfter);
+        if (newestCheckpoint < neededCheckpoint)
+        {
+            return $"the log in {directory.WalPath} continues from a checkpoint of event {neededCheckpoint} or later, "
+                + $"which {directory.SnapPath} does not hold";
+        }
+
+        return null;
     }
 
     private static void Warn(ActorSystem system, StorageException lost, string instead) =>

@@ -11,7 +11,6 @@ internal static class UnreleasedFormat
     /// Such a directory has an identity without a log id, and a lock file named <c>lock</c> in the log's directory. A release omits the log id
     /// only before it has created the log, and its lock file has another name.
     /// </remarks>
-    /// <param name="walDir">The log's directory.</param>
     /// <exception cref="ForeignDirectoryException">The directory has that format; the message explains how to migrate it.</exception>
     public static void Refuse(IDisk disk, string dataDir, string walDir)
     {

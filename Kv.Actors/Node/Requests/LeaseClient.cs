@@ -85,8 +85,12 @@ public sealed class LeaseClient
         async ValueTask<KeepAliveReply> ConfirmedAsync(LeaseId kept)
         {
             var confirmed = await ConfirmAsync([kept]).ConfigureAwait(false);
-            return confirmed.Ok ? await RenewAsync(kept).ConfigureAwait(false)
-                : new KeepAliveReply(confirmed.Error == KvError.Stopped ? KvError.Stopped : KvError.NotPrimaryLessor, 0);
+            if (confirmed.Ok)
+            {
+                return await RenewAsync(kept).ConfigureAwait(false);
+            }
+
+            return new KeepAliveReply(confirmed.Error == KvError.Stopped ? KvError.Stopped : KvError.NotPrimaryLessor, 0);
         }
     }
 
@@ -158,7 +162,12 @@ public sealed class LeaseClient
             }
 
             var leases = Keys;
-            return leases.Contains(lease) ? new LeaseTime((long)remaining.TotalSeconds, granted, withKeys ? leases.KeysOf(lease) : []) : KvError.LeaseNotFound;
+            if (!leases.Contains(lease))
+            {
+                return KvError.LeaseNotFound;
+            }
+
+            return new LeaseTime((long)remaining.TotalSeconds, granted, withKeys ? leases.KeysOf(lease) : []);
         }
         catch (TimeoutException)
         {

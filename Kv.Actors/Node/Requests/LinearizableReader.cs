@@ -30,7 +30,6 @@ public sealed class LinearizableReader(
 
     /// <summary>Confirms a read index, and returns a root that contains as much of the log as the caller needs.</summary>
     /// <param name="narrow">Called with the read index if the store is behind it. Returns the index to wait for instead.</param>
-    /// <param name="cancel">Ends the wait.</param>
     internal ValueTask<Outcome<StoreRoot>> ReadAsync(Func<ulong, Task<ulong>>? narrow, CancellationToken cancel)
     {
         var root = published.Current;

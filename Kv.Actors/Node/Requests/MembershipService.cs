@@ -10,6 +10,7 @@ using Kv.Actors.Replication;
 using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
+using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Node;
 
@@ -27,6 +28,12 @@ public sealed record MembershipDependencies(
 public sealed class MembershipService(
     KvSettings settings, NodeStatus status, PublishedState published, PeerConnectivity peers, MembershipDependencies dependencies, TimeProvider clock)
 {
+    /// <summary>The longest time that a search for lost values delays a new voter. etcdctl waits 5 s for the answer.</summary>
+    private static readonly TimeSpan _searchLimit = TimeSpan.FromSeconds(2);
+
+    /// <summary>Runs that search.</summary>
+    internal BackgroundExecutor Executor { get; init; } = BackgroundExecutor.Threads;
+
     /// <summary>The values that this member has lost. A new member could not get its data, and a new voter would then end the quorum.</summary>
     internal LostValues? Lost { get; init; }
 
@@ -65,6 +72,11 @@ public sealed class MembershipService(
         if (CheckAdd(isLearner) is var refused and not KvError.None)
         {
             return (refused, id);
+        }
+
+        if (!isLearner && Lost is { } lost && LostValues.IsAlone(status.Self, published.Current.Members))
+        {
+            await Executor.Run("lost value search", () => lost.Search(clock, _searchLimit)).ConfigureAwait(false);
         }
 
         if (Lost is { Count: > 0 })

@@ -19,7 +19,6 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
 
     /// <summary>A majority of the members has a different history.</summary>
     /// <param name="reason">Which members differ, and at which index.</param>
-    /// <param name="member">The member's id.</param>
     internal static NodeExitReason OtherHistory(string reason, NodeId member, KvSettings settings) => new(
         $"the data of {settings.Name} has a different history than that of most members, so it cannot join them. "
         + "It may have acknowledged writes that they lack. "

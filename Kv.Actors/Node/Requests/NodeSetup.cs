@@ -16,7 +16,6 @@ namespace Kv.Actors.Requests;
 
 /// <summary>The settings, state and services that a member's actors, requests and features share.</summary>
 /// <param name="Settings">Limits and everything else that is configured.</param>
-/// <param name="Member">This member's state.</param>
 /// <param name="Shared">Clock, executor and metrics.</param>
 /// <param name="Host">The disk, clock, network and threads.</param>
 internal sealed record NodeSetup(KvSettings Settings, MemberState Member, SharedServices Shared, HostServices Host)

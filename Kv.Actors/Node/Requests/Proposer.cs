@@ -51,9 +51,9 @@ internal sealed class Proposer(
         return AdmitAsync<TResponse>(request, new RequestHeader { User = caller.User, AuthRevision = caller.Revision });
     }
 
-    /// <summary>Replicates an extension's request. Alarms, quota and load limits apply as for a client; permissions do not.</summary>
+    /// <summary>Replicates a request of an extension or an adapter. Alarms, quota and load limits apply as for a client; permissions do not.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
-    public Task<Outcome<TResponse>> ProposeForExtensionAsync<TResponse>(InternalRaftRequest request)
+    public Task<Outcome<TResponse>> ProposeWithoutPermissionsAsync<TResponse>(InternalRaftRequest request)
         where TResponse : class => AdmitAsync<TResponse>(request, new RequestHeader { Internal = true });
 
     private Task<Outcome<TResponse>> AdmitAsync<TResponse>(InternalRaftRequest request, RequestHeader header)

@@ -6,7 +6,6 @@ using Kv.Actors.Replication;
 namespace Kv.Actors.Requests;
 
 /// <summary>The running core of a member, on which each <see cref="NodeFeature"/> builds.</summary>
-/// <param name="System">The node's actor system.</param>
 /// <param name="Setup">Settings, state and the proposer.</param>
 /// <param name="Actors">Raft, the store and the other supervised actors.</param>
 /// <param name="TopLevel">Starts actors that stop with the node.</param>
@@ -14,7 +13,7 @@ namespace Kv.Actors.Requests;
 /// <param name="Leases">Lease calls.</param>
 /// <param name="Membership">Membership changes.</param>
 /// <param name="Transfer">Leadership transfers.</param>
-internal sealed record NodeParts(
+internal sealed record RunningCore(
     ActorSystem System,
     NodeSetup Setup,
     NodeActors Actors,
@@ -26,7 +25,7 @@ internal sealed record NodeParts(
 {
     /// <summary>Creates the request handlers for a member whose actors have started.</summary>
     /// <param name="stopping">Cancelled when the node stops; fails the requests that still wait.</param>
-    public static NodeParts Create(ActorSystem system, NodeSetup setup, NodeActors actors, TopLevelActors topLevel, CancellationToken stopping)
+    public static RunningCore Create(ActorSystem system, NodeSetup setup, NodeActors actors, TopLevelActors topLevel, CancellationToken stopping)
     {
         var (settings, member, shared) = (setup.Settings, setup.Member, setup.Shared);
         var reads = new LinearizableReader(
@@ -38,10 +37,11 @@ internal sealed record NodeParts(
             setup.AskLeader(actors));
         var membership = new MembershipService(settings, member.Status, member.PublishedState, member.Connected, dependencies, shared.Clock)
         {
+            Executor = shared.Executor,
             Lost = member.Checkpoints.Segments.Lost,
         };
         var leases = new LeaseClient(setup, actors, reads, stopping);
-        return new NodeParts(system, setup, actors, topLevel, reads, leases, membership, new LeaderTransfer(setup, actors.Raft));
+        return new RunningCore(system, setup, actors, topLevel, reads, leases, membership, new LeaderTransfer(setup, actors.Raft));
     }
 
     /// <summary>Begins to answer the requests that other members forward to the leader.</summary>

@@ -11,7 +11,6 @@ internal sealed class TopLevelActors(ActorSystem system)
 
     private readonly Stack<IActorRef> _started = new();
 
-    /// <summary>Starts an actor.</summary>
     public IActorRef Start(Props props, string name)
     {
         var actor = system.ActorOf(props, name);

@@ -63,8 +63,18 @@ public sealed partial record AkkaSettings
             : throw new ConfigurationException($"kv.akka.lease is {config.GetString("kv.akka.lease")}: it must be 0s, or whole seconds from 3s to 300s");
     }
 
-    private static IPNetwork Parse(string text) =>
-        IPAddress.TryParse(text, out var address) ? new IPNetwork(address, address.GetAddressBytes().Length * 8)
-        : IPNetwork.TryParse(text, out var network) ? network
-        : throw new ConfigurationException($"kv.akka.nodes has \"{text}\": it must be an IP address, or a network such as 10.0.0.0/8");
+    private static IPNetwork Parse(string text)
+    {
+        if (IPAddress.TryParse(text, out var address))
+        {
+            return new IPNetwork(address, address.GetAddressBytes().Length * 8);
+        }
+
+        if (IPNetwork.TryParse(text, out var network))
+        {
+            return network;
+        }
+
+        throw new ConfigurationException($"kv.akka.nodes has \"{text}\": it must be an IP address, or a network such as 10.0.0.0/8");
+    }
 }

@@ -32,8 +32,15 @@ public static partial class HoconText
 
     /// <summary>Turns CR, NEL and Unicode's separators into LF, and drops invisible marks, such as the BOM of a file that was appended.</summary>
     /// <remarks>Akka ends a comment only at LF, and would treat the rest of the file as part of the comment.</remarks>
-    private static string Normalize(string text) =>
-        Special.Replace(text, static found => found.Groups["end"].Success ? "\n" : found.Groups["invisible"].Success ? "" : found.Value);
+    private static string Normalize(string text) => Special.Replace(text, static found =>
+    {
+        if (found.Groups["end"].Success)
+        {
+            return "\n";
+        }
+
+        return found.Groups["invisible"].Success ? "" : found.Value;
+    });
 
     /// <summary>Matches what <see cref="Normalize"/> replaces. Strings and comments are matched too, so that their content stays as it is.</summary>
     [GeneratedRegex(""""

@@ -185,7 +185,6 @@ public sealed record KvSettings
     /// <summary>Scheduled backups.</summary>
     public BackupSettings Backup { get; init; } = BackupSettings.None;
 
-    /// <summary>The continuous backup.</summary>
     internal ContinuousBackupSettings ContinuousBackup { get; init; } = new();
 
     /// <summary>The backup that a new cluster starts from: a file, a directory or a bucket; empty for an empty store.</summary>
@@ -413,10 +412,17 @@ public sealed record KvSettings
     private static SizeSetting ReadSize(Config config)
     {
         var text = config.GetString("kv.cluster.size");
-        return SizeSetting.TryParse(text, out var size) is { } wrong ? throw new ConfigurationException($"kv.cluster.size is {text}: {wrong}")
-            : size.IsGiven && !Switch(config, "kv.cluster.manage")
-                ? throw new ConfigurationException($"kv.cluster.size is {text}, which needs kv.cluster.manage to be on (--manage-members)")
-            : size;
+        if (SizeSetting.TryParse(text, out var size) is { } wrong)
+        {
+            throw new ConfigurationException($"kv.cluster.size is {text}: {wrong}");
+        }
+
+        if (size.IsGiven && !Switch(config, "kv.cluster.manage"))
+        {
+            throw new ConfigurationException($"kv.cluster.size is {text}, which needs kv.cluster.manage to be on (--manage-members)");
+        }
+
+        return size;
     }
 
     private static TimeSpan RequestTimeoutOf(TimeSpan electionTimeout) => TimeSpan.FromSeconds(5) + (2 * electionTimeout);
@@ -436,10 +442,15 @@ public sealed record KvSettings
         MaxUnknownMembers = AtLeast(config, "kv.peer.max-unknown-members", 1),
     };
 
-    private static IPEndPoint ReadDnsServer(string text) =>
-        !IPEndPoint.TryParse(text, out var server)
-            ? throw new ConfigurationException($"kv.consul.dns-forwarders has \"{text}\": it must be ADDRESS or ADDRESS:PORT")
-        : server.Port == 0 ? new IPEndPoint(server.Address, 53) : server;
+    private static IPEndPoint ReadDnsServer(string text)
+    {
+        if (!IPEndPoint.TryParse(text, out var server))
+        {
+            throw new ConfigurationException($"kv.consul.dns-forwarders has \"{text}\": it must be ADDRESS or ADDRESS:PORT");
+        }
+
+        return server.Port == 0 ? new IPEndPoint(server.Address, 53) : server;
+    }
 
     /// <summary>Reads the settings of logins. A token lifetime of 0 and a cost that bcrypt does not accept become the defaults, as in etcd.</summary>
     private static AuthSettings ReadAuth(Config config) => new()

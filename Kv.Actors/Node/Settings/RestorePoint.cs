@@ -4,13 +4,11 @@ using System.Text.RegularExpressions;
 namespace Kv.Actors.Settings;
 
 /// <summary>A point in a cluster's history, as an operator names it: a revision, a time, or neither for the latest state.</summary>
-/// <param name="Revision">The revision.</param>
 /// <param name="Time">The time, in milliseconds since 1970.</param>
 internal readonly partial record struct RestorePoint(long? Revision, long? Time)
 {
     private static readonly string[] _timeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
 
-    /// <summary>The latest state.</summary>
     public static RestorePoint Latest => default;
 
     [GeneratedRegex(@"\A(?:([0-9]{1,6})([smhd]))+(?: ago)?\z")]
@@ -56,8 +54,10 @@ internal readonly partial record struct RestorePoint(long? Revision, long? Time)
             .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     /// <summary>Describes the point for a message.</summary>
-    public override string ToString() =>
-        Revision is { } revision ? string.Create(CultureInfo.InvariantCulture, $"revision {revision}")
-        : Time is { } time ? FormatTime(time)
-        : "the latest state";
+    public override string ToString() => this switch
+    {
+        { Revision: { } revision } => string.Create(CultureInfo.InvariantCulture, $"revision {revision}"),
+        { Time: { } time } => FormatTime(time),
+        _ => "the latest state",
+    };
 }

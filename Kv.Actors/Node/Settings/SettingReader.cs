@@ -9,10 +9,22 @@ public static class SettingReader
     public static string[] Strings(Config config, string key)
     {
         var value = config.GetValue(key);
-        return value is null ? []
-            : value.IsArray() ? [.. value.GetStringList()]
-            : value.GetString() is { Length: > 0 } single ? throw Refuse(key, single, $"a list, such as [\"{single}\"]")
-            : [];
+        if (value is null)
+        {
+            return [];
+        }
+
+        if (value.IsArray())
+        {
+            return [.. value.GetStringList()];
+        }
+
+        if (value.GetString() is { Length: > 0 } single)
+        {
+            throw Refuse(key, single, $"a list, such as [\"{single}\"]");
+        }
+
+        return [];
     }
 
     /// <summary>Reads <c>on</c> or <c>off</c>.</summary>

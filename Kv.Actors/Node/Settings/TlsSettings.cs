@@ -109,9 +109,12 @@ public sealed record TlsSettings
         if (lowest == "TLS1.3")
         {
             versions = SslProtocols.Tls13;
-            return highest == "TLS1.2" ? "min version (TLS1.3) is greater than max version (TLS1.2)"
-                : names.Count > 0 ? "cipher suites cannot be configured when only TLS1.3 is enabled"
-                : null;
+            if (highest == "TLS1.2")
+            {
+                return "min version (TLS1.3) is greater than max version (TLS1.2)";
+            }
+
+            return names.Count > 0 ? "cipher suites cannot be configured when only TLS1.3 is enabled" : null;
         }
 
         versions = highest == "TLS1.2" ? SslProtocols.Tls12 : versions;

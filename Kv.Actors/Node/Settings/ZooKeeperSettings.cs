@@ -72,9 +72,12 @@ internal sealed record ZooKeeperSettings
     private static bool IsDigest(string text) =>
         text.Split(':') is [_, var hash] && Convert.TryFromBase64String(hash, new byte[20], out var bytes) && bytes == 20;
 
-    private static IReadOnlyList<string> ReadWord(string word) => word == "*" ? KnownWords
-        : KnownWords.Contains(word) ? [word]
-        : throw new ConfigurationException($"kv.zookeeper.four-letter-words has \"{word}\": it must be \"*\" or one of {string.Join(", ", KnownWords)}");
+    private static IReadOnlyList<string> ReadWord(string word) => word switch
+    {
+        "*" => KnownWords,
+        _ when KnownWords.Contains(word) => [word],
+        _ => throw new ConfigurationException($"kv.zookeeper.four-letter-words has \"{word}\": it must be \"*\" or one of {string.Join(", ", KnownWords)}"),
+    };
 
     private static Dictionary<string, string> ReadUsers(string[] entries)
     {

@@ -148,7 +148,6 @@ internal static class AuditLine
     /// <summary>Describes a request of the v2 API or of Consul's API.</summary>
     /// <param name="at">When it ended.</param>
     /// <param name="scope">Its user, its client and the changes that the store has applied.</param>
-    /// <param name="method">The HTTP method.</param>
     /// <param name="path">Without the query, which may contain a value or a token.</param>
     /// <param name="status">The response status; null if the request ended without a response.</param>
     /// <param name="rules">Find the services among the changed keys.</param>

@@ -1,7 +1,6 @@
 namespace Kv.Gateway.Audit;
 
 /// <summary>The client whose request created a revision.</summary>
-/// <param name="Revision">The revision.</param>
 /// <param name="User">Name of the user; empty if there is none.</param>
 /// <param name="From">Address of the client.</param>
 /// <param name="IsInferred">

@@ -18,7 +18,6 @@ internal interface IDiscoveryRegistry : IDisposable
     /// <summary>Reads the members, and the revision for <see cref="WaitAsync"/>.</summary>
     Task<(IReadOnlyList<RegisteredMember> Members, long Revision)> ReadMembersAsync();
 
-    /// <summary>Registers a member.</summary>
     Task RegisterAsync(string id, string urls);
 
     /// <summary>Waits until something has changed after a revision.</summary>

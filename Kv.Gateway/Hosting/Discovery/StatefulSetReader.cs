@@ -24,7 +24,6 @@ internal sealed class StatefulSetReader(string folder, Func<string, string?> var
 
     /// <summary>Reads the StatefulSet.</summary>
     /// <param name="name">Name of the StatefulSet, which is in the pod's namespace.</param>
-    /// <param name="cancel">Cancels the request.</param>
     /// <exception cref="IOException">The StatefulSet cannot be read; the message says why.</exception>
     public async Task<WantedMembers> ReadAsync(string name, CancellationToken cancel)
     {

@@ -151,7 +151,6 @@ internal sealed class EtcdSource : IDisposable
         }
     }
 
-    /// <summary>Whether there are any users.</summary>
     public async Task<bool> HasUsersAsync() => (await _auth.UserListAsync(new AuthUserListRequest(), _connection.Call()).ConfigureAwait(false)).Users.Count > 0;
 
     /// <summary>All leases with their remaining TTLs. Each is at least a second, so that an expired lease still deletes its keys here.</summary>

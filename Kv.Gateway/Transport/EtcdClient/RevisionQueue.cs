@@ -7,7 +7,6 @@ internal sealed class RevisionQueue
 {
     private readonly Queue<Event> _events = new();
 
-    /// <summary>Whether the queue is empty.</summary>
     public bool IsEmpty => _events.Count == 0;
 
     /// <summary>Adds the events of a watch response, which holds whole revisions.</summary>

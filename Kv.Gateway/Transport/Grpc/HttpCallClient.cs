@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Kv.Gateway.Grpc;
 
 /// <summary>The client of a gRPC call that arrived as an ASP.NET Core request.</summary>
-/// <param name="headers">The call's headers.</param>
 internal class HttpCallClient(HttpContext http, IHeaderDictionary headers) : ICallClient
 {
     /// <inheritdoc/>

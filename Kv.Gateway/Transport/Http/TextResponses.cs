@@ -10,7 +10,6 @@ internal static partial class TextResponses
 
     private const string Html = "text/html; charset=utf-8";
 
-    /// <summary>Writes <paramref name="body"/>.</summary>
     public static Task Write(HttpContext context, int status, string contentType, string body, bool noSniff = false) =>
         Write(context, status, contentType, System.Text.Encoding.UTF8.GetBytes(body), noSniff);
 

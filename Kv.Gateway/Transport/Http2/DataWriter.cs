@@ -92,7 +92,6 @@ internal sealed class DataWriter : IBufferWriter<byte>
         (_current, _written, _before, _rest) = (_short, 0, 0, null);
     }
 
-    /// <summary>Copies the bytes.</summary>
     public void CopyTo(IBufferWriter<byte> output)
     {
         foreach (var (array, length) in _full)

@@ -72,7 +72,6 @@ internal sealed class FrameWriter
         return bytes <= _maxListBytes;
     }
 
-    /// <summary>Writes a frame.</summary>
     public void Write(FrameType type, FrameFlags flags, int stream, ReadOnlySpan<byte> payload)
     {
         if (_isClosed)
@@ -106,7 +105,6 @@ internal sealed class FrameWriter
         }
     }
 
-    /// <summary>Writes RST_STREAM.</summary>
     public void WriteReset(int stream, Http2Error error)
     {
         _resets ??= new int[RememberedResets];
@@ -117,10 +115,8 @@ internal sealed class FrameWriter
     /// <summary>Whether this server reset a stream, so that frames the client sent earlier may still arrive.</summary>
     public bool WasReset(int stream) => _resets.AsSpan().Contains(stream);
 
-    /// <summary>Writes WINDOW_UPDATE.</summary>
     public void WriteWindowUpdate(int stream, int bytes) => WriteNumber(FrameType.WindowUpdate, stream, bytes);
 
-    /// <summary>Writes SETTINGS.</summary>
     public void WriteSettings(params ReadOnlySpan<(Http2Setting Setting, uint Value)> settings)
     {
         var payload = new byte[6 * settings.Length];
@@ -133,7 +129,6 @@ internal sealed class FrameWriter
         Write(FrameType.Settings, FrameFlags.None, 0, payload);
     }
 
-    /// <summary>Writes GOAWAY.</summary>
     public void WriteGoAway(int lastStream, Http2Error error, string text)
     {
         var payload = new byte[8 + text.Length];

@@ -26,13 +26,11 @@ internal sealed class HeaderBlockReader(ClientMemory memory, byte[][] knownField
     /// <summary>Whether the block has a request's headers rather than trailers.</summary>
     public bool IsRequest { get; private set; }
 
-    /// <summary>The request's head.</summary>
     public RequestHead Head { get; } = new();
 
     /// <summary>Whether all fields are allowed in trailers.</summary>
     public bool AreTrailersValid { get; private set; }
 
-    /// <summary>Begins a block.</summary>
     public void Begin(int stream, bool endsStream, bool isRequest) => (Stream, EndsStream, IsRequest, AreTrailersValid) = (stream, endsStream, isRequest, true);
 
     /// <summary>Reads the next part of the block.</summary>

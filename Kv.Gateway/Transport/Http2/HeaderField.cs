@@ -70,7 +70,6 @@ internal sealed class HeaderField(byte[] name, byte[] value, int staticIndex, by
     /// <summary>Whether this is a pseudo-header, whose name begins with a colon.</summary>
     public bool IsPseudo => Name is [(byte)':', ..];
 
-    /// <summary>The name as text.</summary>
     public string NameText => _nameText ??= Encoding.ASCII.GetString(Name);
 
     /// <summary>The value as text.</summary>

@@ -28,7 +28,6 @@ internal sealed class HpackWriter
         return this;
     }
 
-    /// <summary><c>content-type</c>.</summary>
     public HpackWriter ContentType(string type)
     {
         WriteInteger(4, ContentTypeName);

@@ -43,7 +43,6 @@ internal sealed partial class Http2Connection
 
     /// <param name="connection">The connection; none of its input may have been consumed.</param>
     /// <param name="application">Serves the requests.</param>
-    /// <param name="limits">The connection's limits.</param>
     public Http2Connection(ConnectionContext connection, IHttp2Application application, Http2ConnectionLimits limits, TimeProvider clock)
     {
         (_connection, _application, _limits, _clock) = (connection, application, limits, clock);

@@ -12,7 +12,6 @@ namespace Kv.Gateway.Http2;
 ///  _sendQueue    stream 7 (3 MB wait), stream 9 (40 kB wait)        one frame each in turn, as far as the windows allow
 /// </code>
 /// </remarks>
-/// <param name="output">The connection's output.</param>
 /// <param name="memory">Accounts for the queued data.</param>
 /// <param name="tryQueueHere">Queues a flush on the calling non-pool thread; null if there are no such threads.</param>
 internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory, Predicate<IThreadPoolWorkItem>? tryQueueHere)

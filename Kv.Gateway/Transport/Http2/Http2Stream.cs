@@ -9,7 +9,6 @@ namespace Kv.Gateway.Http2;
 /// </remarks>
 internal abstract class Http2Stream(Http2Connection connection, int id)
 {
-    /// <summary>The stream id.</summary>
     public int Id => id;
 
     /// <summary>Whether the client has ended its side of the stream.</summary>
@@ -39,7 +38,6 @@ internal abstract class Http2Stream(Http2Connection connection, int id)
     /// <summary>The flow-control window for request data.</summary>
     public ReceiveWindow ReceiveWindow = new(Http2ConnectionLimits.StreamWindow);
 
-    /// <summary>The connection it belongs to.</summary>
     protected Http2Connection Connection => connection;
 
     /// <summary>Sends the response.</summary>

@@ -1,6 +1,5 @@
 namespace Kv.Gateway.Http2;
 
-/// <summary>States of a connection's keep-alive.</summary>
 internal enum KeepAliveState
 {
     /// <summary>The client has sent something recently.</summary>

@@ -13,7 +13,6 @@ namespace Kv.Gateway.Kestrel;
 /// </summary>
 /// <param name="open">Completes when the node can serve.</param>
 /// <param name="server">Names the flag that an address comes from.</param>
-/// <param name="options">The socket options.</param>
 /// <param name="logs">Receives the socket transport's log lines.</param>
 internal sealed class DeferredListenerFactory(Task open, KvServerOptions server, IOptions<SocketTransportOptions> options, ILoggerFactory logs)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector

@@ -13,7 +13,6 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
     /// <summary>The TCP keep-alive idle time and probe interval, as in etcd. Nine unanswered probes close the connection.</summary>
     private const int KeepAliveSeconds = 30;
 
-    /// <summary>Whether the machine has IPv6.</summary>
     public bool HasIPv6 { get; init; } = Socket.OSSupportsIPv6;
 
     /// <summary>Ports on which the member also listens at an IPv6 address. There <c>0.0.0.0</c> is IPv4 only, so that both can be bound.</summary>

@@ -12,9 +12,9 @@ internal sealed class ImportTarget
     public ImportTarget(ExtendedActorSystem system, KvImportOptions options)
     {
         var journal = SectionOf(system, options.TargetJournal, typeof(KvJournal), nameof(options.TargetJournal));
-        var patience = journal.GetTimeSpan("patience", PatientEventStore.DefaultPatience);
+        var patience = journal.GetTimeSpan("patience", RetryingEventStore.DefaultPatience);
         var store = ClientEventStore.Create(system, journal);
-        (Store, Keys) = (new PatientEventStore(store, patience), new EventKeys(journal.GetString("application", "")));
+        (Store, Keys) = (new RetryingEventStore(store, patience), new EventKeys(journal.GetString("application", "")));
         (Writer, Events) = (new EventWriter(store, Keys, patience), PayloadSerializer.Of(system, options.TargetJournal));
         SnapshotPayloads = PayloadSerializer.Of(system, options.TargetSnapshotStore);
         if (options.SourceSnapshotStore is not null)
@@ -22,23 +22,18 @@ internal sealed class ImportTarget
             var snapshots = SectionOf(system, options.TargetSnapshotStore, typeof(KvSnapshotStore), nameof(options.TargetSnapshotStore));
             var (application, _) = PluginApplication.OfSnapshots(
                 key => system.Settings.Config.GetString(key, null), options.TargetSnapshotStore, snapshots.GetString("application", null));
-            Snapshots = new SnapshotRecords(new PatientEventStore(ClientEventStore.Create(system, snapshots), patience), new EventKeys(application));
+            Snapshots = new SnapshotRecords(new RetryingEventStore(ClientEventStore.Create(system, snapshots), patience), new EventKeys(application));
         }
     }
 
-    /// <summary>The journal's store.</summary>
-    public PatientEventStore Store { get; }
+    public RetryingEventStore Store { get; }
 
-    /// <summary>The journal's keys.</summary>
     public EventKeys Keys { get; }
 
-    /// <summary>Writes the events.</summary>
     public EventWriter Writer { get; }
 
-    /// <summary>Serializes the events.</summary>
     public PayloadSerializer Events { get; }
 
-    /// <summary>Serializes the snapshots.</summary>
     public PayloadSerializer SnapshotPayloads { get; }
 
     /// <summary>The snapshots; null if none are imported.</summary>

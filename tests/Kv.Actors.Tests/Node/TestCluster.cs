@@ -31,7 +31,6 @@ internal sealed class TestCluster : IAsyncDisposable
     private readonly string _hocon;
     private readonly Dictionary<string, string> _urls = [];
     private readonly Dictionary<string, KvNode> _nodes = [];
-    private readonly ConcurrentDictionary<string, MemoryObjectStore> _stores = new();
 
     /// <summary>Creates a cluster that is not bootstrapped yet.</summary>
     /// <param name="remote">Over loopback ports, rather than over <see cref="Network"/>.</param>
@@ -46,6 +45,9 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>The objects at <see cref="MemoryObjectStore.Url"/>.</summary>
     public ConcurrentDictionary<string, byte[]> Bucket { get; init; } = new();
 
+    /// <summary>The members' clients of a bucket. A replacement must be set before its member starts.</summary>
+    public ConcurrentDictionary<string, MemoryObjectStore> Stores { get; } = new();
+
     public IReadOnlyDictionary<string, KvNode> Nodes => _nodes;
 
     /// <summary>The answer of Kubernetes, for members whose number it decides.</summary>
@@ -54,7 +56,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public KvNode this[string name] => _nodes[name];
 
     /// <summary>Returns a member's client of <see cref="Bucket"/>.</summary>
-    public MemoryObjectStore StoreOf(string name) => _stores.GetOrAdd(name, _ => new MemoryObjectStore(Bucket));
+    public MemoryObjectStore StoreOf(string name) => Stores.GetOrAdd(name, _ => new MemoryObjectStore(Bucket));
 
     public string Url(string name)
     {

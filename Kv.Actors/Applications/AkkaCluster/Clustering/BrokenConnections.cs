@@ -33,34 +33,72 @@ internal sealed class BrokenConnections
         // A node that is in, but unknown to the gossip here, is in another part of the cluster.
         var heard = members.Where(static member => member.IsReachable).Select(static member => (member.Address, member.Uid)).ToHashSet();
         var unheard = view.Nodes.Where(node => node is { IsIn: true, IsSilent: false } && !heard.Contains((node.Address, node.Uid))).ToList();
-        _missedSince = unheard.ToDictionary(
-            RunOf, node => _missedSince.GetValueOrDefault(RunOf(node), hasResumed || _wereSilent.Contains(node.Address) ? now.Plus(_reconnect) : now));
-        (_decidedAt, _wereSilent) = (now, [.. view.Nodes.Where(static node => node.IsSilent).Select(static node => node.Address)]);
+        _missedSince = unheard.ToDictionary(RunOf, node => MissedSince(node, hasResumed, now));
+        _decidedAt = now;
+        _wereSilent = [.. view.Nodes.Where(static node => node.IsSilent).Select(static node => node.Address)];
 
         // Once one connection counts as broken, the node records all that it misses. If an isolated node recorded them one at a time, each would be a
         // tie, and the other nodes would be evicted in turn for ever.
-        var isBroken = unheard.Any(node => now.Since(_missedSince[RunOf(node)]) >= _patience + (node.Timeouts?.Lease ?? _oldNodesLease));
-        List<string> missed =
-            [.. unheard.Where(node => isBroken && now >= _missedSince[RunOf(node)]).Select(static node => node.Address).Order(StringComparer.Ordinal)];
+        var isBroken = unheard.Any(node => now.Since(_missedSince[RunOf(node)]) >= PatienceWith(node));
+        var unreachable = unheard.Where(node => isBroken && now >= _missedSince[RunOf(node)]);
+        List<string> missed = [.. unreachable.Select(static node => node.Address).Order(StringComparer.Ordinal)];
         if (!missed.SequenceEqual(own.Misses))
         {
             return new PolicyStep.Update(own with { Misses = missed });
         }
 
-        return FindNodeToEvict(view) is { } evicted && !view.Nodes.Any(static node => node.IsEvicted)
-            ? new PolicyStep.Evict(evicted with { IsEvicted = true }, view)
-            : new PolicyStep.Wait();
+        var candidate = FindNodeToEvict(view);
+        var isEvictionUnderWay = view.Nodes.Any(static node => node.IsEvicted);
+        if (candidate is null || isEvictionUnderWay)
+        {
+            return new PolicyStep.Wait();
+        }
+
+        return new PolicyStep.Evict(candidate with { IsEvicted = true }, view);
     }
+
+    /// <summary>Returns the time from which a node counts as missed. After a suspension of either node, that time is in the future.</summary>
+    private MonotonicTime MissedSince(ClusterNode node, bool hasResumed, MonotonicTime now)
+    {
+        if (_missedSince.TryGetValue(RunOf(node), out var since))
+        {
+            return since;
+        }
+
+        var mayBeReconnecting = hasResumed || _wereSilent.Contains(node.Address);
+        return mayBeReconnecting ? now.Plus(_reconnect) : now;
+    }
+
+    private static TimeSpan PatienceWith(ClusterNode node) => _patience + (node.Timeouts?.Lease ?? _oldNodesLease);
 
     /// <summary>Identifies the time for which a node has run without a suspension.</summary>
     private static (string Address, long Lease) RunOf(ClusterNode node) => (node.Address, (node.Heartbeat ?? node).Lease);
 
     /// <summary>Finds the node with the most broken connections, and among those the newest; null if all nodes reach each other.</summary>
-    private static ClusterNode? FindNodeToEvict(ClusterView view) =>
-        view.Nodes.SelectMany(node => node.Misses.Select(view.Find).OfType<ClusterNode>().Select(missed => (node, missed)))
-            .Where(static pair => !pair.node.IsSilent && !pair.missed.IsSilent && pair.node.Modified > (pair.missed.Heartbeat?.Modified ?? 0))
-            .SelectMany(static pair => (ClusterNode[])[pair.node, pair.missed])
-            .GroupBy(static node => node)
-            .OrderByDescending(static node => node.Count()).ThenByDescending(static node => node.Key.Created)
-            .FirstOrDefault()?.Key;
+    private static ClusterNode? FindNodeToEvict(ClusterView view)
+    {
+        var ends = new List<ClusterNode>();                    // each node once for each of its broken connections
+        foreach (var reporter in view.Nodes)
+        {
+            foreach (var address in reporter.Misses)
+            {
+                if (view.Find(address) is { } missed && IsCurrentReport(reporter, missed))
+                {
+                    ends.Add(reporter);
+                    ends.Add(missed);
+                }
+            }
+        }
+
+        var byNode = ends.GroupBy(static node => node);
+        var worstFirst = byNode.OrderByDescending(static group => group.Count()).ThenByDescending(static group => group.Key.Created);
+        return worstFirst.FirstOrDefault()?.Key;
+    }
+
+    /// <summary>Whether both nodes run, and the report was written after the missed node last resumed.</summary>
+    private static bool IsCurrentReport(ClusterNode reporter, ClusterNode missed)
+    {
+        var resumedAt = missed.Heartbeat?.Modified ?? 0;
+        return !reporter.IsSilent && !missed.IsSilent && reporter.Modified > resumedAt;
+    }
 }

@@ -63,7 +63,6 @@ internal sealed record ClusterNode(string Address, int Uid)
     /// <summary>Revision of the key's last change.</summary>
     public long Modified { get; init; }
 
-    /// <summary>The key.</summary>
     public string Key => IsHeartbeat ? Prefix + Address + HeartbeatSuffix : Prefix + Address;
 
     /// <summary>The host of its address.</summary>

@@ -24,7 +24,6 @@ internal interface IClusterStore
 /// <summary>A lease in the store.</summary>
 internal interface IClusterLease : IAsyncDisposable
 {
-    /// <summary>Its id.</summary>
     long Id { get; }
 
     /// <summary>Whether it is certain to be alive. Permanently false from shortly before it may expire, also after a process pause.</summary>

@@ -42,7 +42,11 @@ internal sealed class MembershipPolicy(ClusterNode self)
     public long Revision => Math.Max(_newest.Revision, _writtenAt);
 
     /// <summary>Records that this node's keys were written at a revision.</summary>
-    public void Entered(long revision) => (HasEntered, _writtenAt) = (true, revision);
+    public void Entered(long revision)
+    {
+        HasEntered = true;
+        _writtenAt = revision;
+    }
 
     /// <summary>Records that the store has lost writes which this node has seen.</summary>
     public void Restored() => _isRestored = true;
@@ -56,14 +60,17 @@ internal sealed class MembershipPolicy(ClusterNode self)
         // A linearizable read may be ahead of the local view.
         if (view.Revision >= _newest.Revision)
         {
-            (_isRestored, _newest) = (_isRestored || view.Revives(_newest), view);
+            _isRestored = _isRestored || view.Revives(_newest);
+            _newest = view;
         }
 
         view = _newest.Of(self.System);
         _wereIn.UnionWith(view.Nodes.Where(static node => node.IsIn).Select(static node => (node.Address, node.Uid)));
         var entry = view[self.Address];
-        var own = (entry?.Uid, entry?.Attempt) == (self.Uid, self.Attempt) ? entry : null;
-        Silent.Observe(_newest.Nodes.Where(node => node != own && (node.System == self.System || node.Address == self.Address)), now, isCertain);
+        var isThisAttempt = entry is not null && entry.Uid == self.Uid && entry.Attempt == self.Attempt;
+        var own = isThisAttempt ? entry : null;
+        var evictable = _newest.Nodes.Where(node => node != own && (node.System == self.System || node.Address == self.Address));
+        Silent.Observe(evictable, now, isCertain);
         if (!HasEntered && own is not null)
         {
             Entered(own.Modified);                             // the answer was lost
@@ -89,9 +96,13 @@ internal sealed class MembershipPolicy(ClusterNode self)
         if (own is null)
         {
             // A single node outlives its registration, because no other node has taken over its actors.
-            return lease is { IsForgotten: true, IsLeaving: false } && isMember && members.Count == 1 && view.IsEmpty
-                ? Certainly(isCertain, First(view))
-                : Out(lease.IsForgotten ? "its registration has expired" : "it was evicted");
+            var isAlone = isMember && members.Count == 1 && view.IsEmpty;
+            if (lease is { IsForgotten: true, IsLeaving: false } && isAlone)
+            {
+                return Certainly(isCertain, First(view));
+            }
+
+            return Out(lease.IsForgotten ? "its registration has expired" : "it was evicted");
         }
 
         if (own.IsEvicted)
@@ -109,7 +120,12 @@ internal sealed class MembershipPolicy(ClusterNode self)
             return step;
         }
 
-        return isMember ? DecideAsMember(view, own, members, now, isCertain) : Silent.Decide(now) ?? Join(view, own);
+        if (isMember)
+        {
+            return DecideAsMember(view, own, members, now, isCertain);
+        }
+
+        return Silent.Decide(now) ?? Join(view, own);
 
         PolicyStep Out(string reason) => isMember ? new PolicyStep.Leave(reason) : new PolicyStep.RestartJoin(reason);
     }
@@ -157,16 +173,23 @@ internal sealed class MembershipPolicy(ClusterNode self)
             return Certainly(isCertain, First(view));
         }
 
-        return view.Nodes.FirstOrDefault(static node => node is { IsIn: true, IsEvicted: false, IsSilent: false }) is not { } through
-            ? new PolicyStep.Wait()
-            : Certainly(isCertain, new PolicyStep.Register(Unregistered())
-            {
-                Through = through,
-                IsShortLived = view.HasOldNodes,
-                Note = view.Nodes.FirstOrDefault(node => !node.IsSilent && node.Akka != self.Akka) is { } older
-                    ? $"the node {older.Address} has Akka.NET {older.Akka}, and this one {self.Akka}: they are compatible, but update the older node soon"
-                    : null,
-            });
+        var through = view.Nodes.FirstOrDefault(static node => node is { IsIn: true, IsEvicted: false, IsSilent: false });
+        if (through is null)
+        {
+            return new PolicyStep.Wait();
+        }
+
+        var register = new PolicyStep.Register(Unregistered()) { Through = through, IsShortLived = view.HasOldNodes, Note = VersionNote(view) };
+        return Certainly(isCertain, register);
+    }
+
+    /// <summary>Names a running node that has another patch version of Akka.NET; null if there is none.</summary>
+    private string? VersionNote(ClusterView view)
+    {
+        var other = view.Nodes.FirstOrDefault(node => !node.IsSilent && node.Akka != self.Akka);
+        return other is null
+            ? null
+            : $"the node {other.Address} has Akka.NET {other.Akka}, and this one {self.Akka}: they are compatible, but update the older node soon";
     }
 
     private PolicyStep.Register First(ClusterView view) => new(Unregistered() with { IsIn = true })
@@ -189,9 +212,13 @@ internal sealed class MembershipPolicy(ClusterNode self)
         }
 
         List<string> through = [.. view.Nodes.Where(static node => node is { IsIn: true, IsSilent: false }).Select(static node => node.Address)];
-        return through.Count > 0 ? new PolicyStep.Join(through)
-            : view.Nodes.Any(static node => node.IsIn) ? new PolicyStep.Wait()
-            : new PolicyStep.RestartJoin("the nodes that it was joining are gone");
+        if (through.Count > 0)
+        {
+            return new PolicyStep.Join(through);
+        }
+
+        var maySilentNodeResume = view.Nodes.Any(static node => node.IsIn);
+        return maySilentNodeResume ? new PolicyStep.Wait() : new PolicyStep.RestartJoin("the nodes that it was joining are gone");
     }
 
     private PolicyStep DecideAsMember(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now, bool isCertain)
@@ -203,7 +230,14 @@ internal sealed class MembershipPolicy(ClusterNode self)
 
         var unknown = members.Where(member => !view.Has(member.Address, member.Uid)).ToList();
         var gone = unknown.Where(member => isCertain || _wereIn.Contains((member.Address, member.Uid))).ToList();
-        _goneSince = gone.Count > 0 ? _goneSince ?? now : null;
+        if (gone.Count > 0)
+        {
+            _goneSince ??= now;
+        }
+        else
+        {
+            _goneSince = null;
+        }
 
         // A node that the gossip here lacks may have joined through a node that is gone. Both could become the oldest, so one of them must go first.
         var isSplit = view.Nodes.Any(node => node.IsIn && !members.Any(member => member.Uid == node.Uid && member.Address == node.Address));
@@ -212,7 +246,18 @@ internal sealed class MembershipPolicy(ClusterNode self)
             return new PolicyStep.Down(gone);
         }
 
-        return Silent.Decide(now) ?? (unknown.Count > gone.Count && !isSplit ? new PolicyStep.Confirm() : _broken.Decide(view, own, members, now));
+        if (Silent.Decide(now) is { } step)
+        {
+            return step;
+        }
+
+        var mayOthersBeGone = unknown.Count > gone.Count;
+        if (mayOthersBeGone && !isSplit)
+        {
+            return new PolicyStep.Confirm();
+        }
+
+        return _broken.Decide(view, own, members, now);
     }
 
     /// <summary>Whether this node is responsible for removing nodes. A single node does it, so that the gossip converges sooner.</summary>

@@ -10,7 +10,6 @@ internal sealed class MembershipPolicyActorSetup(NodeTimeouts timeouts, TimeProv
     /// <summary>When the node is suspended and evicted. It must not change after <see cref="Store"/> is set.</summary>
     public NodeTimeouts Timeouts { get; set; } = timeouts;
 
-    /// <summary>The time.</summary>
     public TimeProvider Clock { get; } = clock;
 
     /// <summary>Whether the actor system is an application's, which exits if it cannot join. A member of the service keeps running.</summary>
@@ -22,7 +21,6 @@ internal sealed class MembershipPolicyActorSetup(NodeTimeouts timeouts, TimeProv
     /// <summary>Blocks the node's actors while its lease may have expired.</summary>
     public ClusterFence Fence { get; } = new();
 
-    /// <summary>The node's leases.</summary>
     public NodeLeases Leases { get; } = new(clock);
 
     /// <summary>Why the node cannot join; null if nothing prevents it.</summary>

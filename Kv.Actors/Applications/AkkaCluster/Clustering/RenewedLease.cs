@@ -17,8 +17,6 @@ internal sealed class RenewedLease : IClusterLease
     private volatile bool _isOver;
 
     /// <summary>Begins to renew a lease that was just granted.</summary>
-    /// <param name="id">The lease.</param>
-    /// <param name="ttl">Its time to live.</param>
     /// <param name="asked">When the lease was requested; the store starts counting later.</param>
     /// <param name="renew">Renews it once, and returns the remaining seconds: 0 if it has expired, negative if the store did not answer.</param>
     /// <param name="revoke">Ends it.</param>

@@ -23,10 +23,16 @@ internal sealed class SilentNodes(ClusterNode self)
     public void Observe(IEnumerable<ClusterNode> nodes, MonotonicTime now, bool isCertain)
     {
         _silent = [.. nodes.Where(static node => node.IsSilent).Select(node => Find(node) ?? new Silence(node))];
-        foreach (var silence in isCertain ? _silent : [])
+        if (!isCertain)
+        {
+            return;
+        }
+
+        foreach (var silence in _silent)
         {
             var gap = now.Since(silence.ReadAt ?? now);
-            (silence.Length, silence.ReadAt) = (silence.Length + (gap < _longestGap ? gap : _longestGap), now);
+            silence.Length += gap < _longestGap ? gap : _longestGap;
+            silence.ReadAt = now;
         }
     }
 
@@ -37,8 +43,7 @@ internal sealed class SilentNodes(ClusterNode self)
     /// <summary>Returns the nodes whose ports are to be probed now. Probes become rarer, because each one waits in a paused process's accept queue.</summary>
     public List<ClusterNode> TakeProbes(MonotonicTime now)
     {
-        var due = _silent.FindAll(silence =>
-            silence.Node.Address != self.Address && (silence.ProbedAt is not { } last || now.Since(last) >= (2 * _readInterval) + (silence.Length / 8)));
+        var due = _silent.FindAll(silence => silence.Node.Address != self.Address && IsProbeDue(silence, now));
         due.ForEach(silence => silence.ProbedAt = now);
         return due.ConvertAll(static silence => silence.Node);
     }
@@ -53,7 +58,14 @@ internal sealed class SilentNodes(ClusterNode self)
     public void StoreAccepted() => _silent.ForEach(static silence => silence.CheckedLength = silence.Length);
 
     /// <summary>Records that the store has refused a request, so that the silent nodes may have been unable to resume.</summary>
-    public void StoreRefused() => _silent.ForEach(static silence => silence.Length = silence.CheckedLength = TimeSpan.Zero);
+    public void StoreRefused()
+    {
+        foreach (var silence in _silent)
+        {
+            silence.Length = TimeSpan.Zero;
+            silence.CheckedLength = TimeSpan.Zero;
+        }
+    }
 
     /// <summary>Decides on an eviction or a read; null if neither is due.</summary>
     public PolicyStep? Decide(MonotonicTime now)
@@ -66,18 +78,27 @@ internal sealed class SilentNodes(ClusterNode self)
             }
         }
 
-        return _silent.Any(silence => silence.ReadAt is not { } last || now.Since(last) >= _readInterval) ? new PolicyStep.Confirm() : null;
+        var isReadDue = _silent.Any(silence => silence.ReadAt is not { } last || now.Since(last) >= _readInterval);
+        return isReadDue ? new PolicyStep.Confirm() : null;
+    }
+
+    private static bool IsProbeDue(Silence silence, MonotonicTime now)
+    {
+        var interval = (2 * _readInterval) + (silence.Length / 8);
+        return silence.ProbedAt is not { } last || now.Since(last) >= interval;
     }
 
     private bool MayResume(Silence silence) => silence.Node.Address != self.Address && !silence.IsRefusing && !silence.Node.IsEvicted;
 
-    private string? WhyEvict(Silence silence) =>
-        silence.Node.Address == self.Address ? "this node has its address now"
-        : silence.IsRefusing ? "its port refuses connections"
-        : silence.Node.IsEvicted ? "other nodes could not reach it"
-        : silence.Length >= silence.Node.Timeouts?.DownAfter
-            ? string.Create(CultureInfo.InvariantCulture, $"it has been silent for {silence.Length.TotalSeconds:0} s (kv.akka.down-after)")
-        : null;
+    private string? WhyEvict(Silence silence) => silence switch
+    {
+        _ when silence.Node.Address == self.Address => "this node has its address now",
+        { IsRefusing: true } => "its port refuses connections",
+        { Node.IsEvicted: true } => "other nodes could not reach it",
+        _ when silence.Length >= silence.Node.Timeouts?.DownAfter =>
+            string.Create(CultureInfo.InvariantCulture, $"it has been silent for {silence.Length.TotalSeconds:0} s (kv.akka.down-after)"),
+        _ => null,
+    };
 
     private Silence? Find(ClusterNode node) => _silent.Find(silence => silence.Node.Modified == node.Modified && silence.Node.Address == node.Address);
 

@@ -88,9 +88,18 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
     public string? WhySuspended()
     {
         WatchFence();
-        return !_isSuspended ? null
-            : setup.Refusal is { } refusal ? $"it could not resume, because the store refused its request ({refusal})"
-            : _pausedFor == TimeSpan.Zero ? "it could not renew its lease in time"
+        if (!_isSuspended)
+        {
+            return null;
+        }
+
+        if (setup.Refusal is { } refusal)
+        {
+            return $"it could not resume, because the store refused its request ({refusal})";
+        }
+
+        return _pausedFor == TimeSpan.Zero
+            ? "it could not renew its lease in time"
             : string.Create(CultureInfo.InvariantCulture, $"its process was paused for {_pausedFor.TotalSeconds:0.0} s, and could not renew its lease in time");
     }
 
@@ -289,7 +298,8 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
     private void TakeRefusal(string reason)
     {
         _policy.Silent.StoreRefused();
-        var effect = _isSuspended ? "resume its actors in" : _policy.HasEntered ? "evict silent nodes from" : "join";
+        var effectWhileRunning = _policy.HasEntered ? "evict silent nodes from" : "join";
+        var effect = _isSuspended ? "resume its actors in" : effectWhileRunning;
         var line = $"this node cannot {effect} the Akka cluster, because the store refuses its request: {reason}";
         if (line != _loggedRefusal)
         {

@@ -4,7 +4,7 @@ namespace Kv.Actors.Events;
 
 /// <summary>Reads the events of all persistence ids in the order in which they were stored, through the index of <see cref="OrderIndexer"/>.</summary>
 /// <remarks>The events of one transaction are ordered by persistence id and sequence number. Thread-safe.</remarks>
-internal sealed class AllEventsReader(PatientEventStore store, EventKeys keys, OrderSizes sizes)
+internal sealed class AllEventsReader(RetryingEventStore store, EventKeys keys, OrderSizes sizes)
 {
     private const int EventsAtOnce = 64;
     private const int FirstChunks = 8;
@@ -12,13 +12,11 @@ internal sealed class AllEventsReader(PatientEventStore store, EventKeys keys, O
     /// <summary>Reads the events after an offset. Deleted events are skipped.</summary>
     /// <param name="after">The offset of the last event that is known; 0 for all.</param>
     /// <param name="isLive">Whether future events are also read.</param>
-    /// <param name="cancel">Ends the read.</param>
     public IAsyncEnumerable<StoredEvent> ReadAsync(long after, bool isLive, CancellationToken cancel) => ReadAsync(after, 0, isLive, cancel);
 
     /// <summary>Reads the last events, oldest first.</summary>
     /// <param name="count">The number of events, of those stored so far.</param>
     /// <param name="isLive">Whether future events are also read.</param>
-    /// <param name="cancel">Ends the read.</param>
     public IAsyncEnumerable<StoredEvent> ReadLastAsync(int count, bool isLive, CancellationToken cancel) => ReadAsync(0, count, isLive, cancel);
 
     private async IAsyncEnumerable<StoredEvent> ReadAsync(long after, int last, bool isLive, [EnumeratorCancellation] CancellationToken cancel)

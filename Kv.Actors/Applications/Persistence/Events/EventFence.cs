@@ -18,9 +18,7 @@ namespace Kv.Actors.Events;
 /// A restore from a backup can remove events without changing the writer key, and can reuse revisions. So every change also requires that the last known event
 /// exists, and compares the writer key by its value, which is unique to an incarnation.
 /// </remarks>
-/// <param name="store">The journal's store.</param>
-/// <param name="keys">The journal's keys.</param>
-internal sealed class EventFence(PatientEventStore store, EventKeys keys)
+internal sealed class EventFence(RetryingEventStore store, EventKeys keys)
 {
     /// <summary>The event writes of this process. Two writes of an id must not share a transaction, whose conditions are all evaluated first.</summary>
     public OrderedCalls Writes { get; } = new(store);
@@ -77,7 +75,6 @@ internal sealed class EventFence(PatientEventStore store, EventKeys keys)
     }
 
     /// <summary>Compares an actor's knowledge with the store after a guarded write was not applied, and updates its revisions.</summary>
-    /// <param name="owner">The actor.</param>
     /// <param name="used">The history that guarded the write.</param>
     /// <param name="found">The result of <see cref="ReadAsync"/> after the write.</param>
     /// <param name="refusal">The first words of the error.</param>
@@ -130,7 +127,6 @@ internal sealed class EventFence(PatientEventStore store, EventKeys keys)
     }
 
     /// <summary>Commits a change other than new events, if the actor knows the last event. The actor does not become the writer by it.</summary>
-    /// <param name="owner">The actor.</param>
     /// <param name="change">The change, with conditions of its own. It must be safe to apply twice.</param>
     /// <param name="target">The store to change. If it is not the journal's, the check precedes the change instead of being part of it.</param>
     /// <param name="refusal">The first words of the error.</param>
@@ -138,7 +134,7 @@ internal sealed class EventFence(PatientEventStore store, EventKeys keys)
     /// <returns>The revision, and whether the change's own conditions were true.</returns>
     /// <exception cref="EventStoreException">The actor does not know the last event, or the store did not answer.</exception>
     public async Task<(long Revision, bool IsApplied)> CommitAsync(
-        EventOwner owner, EventStoreWrite change, PatientEventStore target, string refusal, CancellationToken cancel)
+        EventOwner owner, EventStoreWrite change, RetryingEventStore target, string refusal, CancellationToken cancel)
     {
         if (!ReferenceEquals(target.Connection, store.Connection))
         {

@@ -28,8 +28,8 @@ internal abstract class EventJournal : PromptJournal
         var system = (ExtendedActorSystem)Context.System;
         (_store, _keys, _payloads, _address) =
             (store, new EventKeys(config.GetString("application", "")), PayloadSerializer.Of(system, Self.Path.Name), system.Provider.DefaultAddress);
-        var patience = config.GetTimeSpan("patience", PatientEventStore.DefaultPatience);
-        (_writer, _reader) = (new EventWriter(store, _keys, patience), new EventReader(new PatientEventStore(store, patience), _keys));
+        var patience = config.GetTimeSpan("patience", RetryingEventStore.DefaultPatience);
+        (_writer, _reader) = (new EventWriter(store, _keys, patience), new EventReader(new RetryingEventStore(store, patience), _keys));
         _owners = EventOwnersExtension.For(system).Of(Self.Path.Name);
     }
 

@@ -4,14 +4,12 @@ using System.Text;
 namespace Kv.Actors.Events;
 
 /// <summary>An incarnation of a persistent actor. It may change the stored data of its persistence id as long as it knows the last event.</summary>
-/// <param name="id">The persistence id.</param>
 /// <param name="keys">The keys of its application.</param>
 /// <param name="name">Tells an operator, and other incarnations, where the actor runs.</param>
 internal sealed class EventOwner(string id, EventKeys keys, string name)
 {
     private KnownHistory? _known;
 
-    /// <summary>The persistence id.</summary>
     public string Id => id;
 
     /// <summary>The address of the actor.</summary>

@@ -18,8 +18,8 @@ internal sealed class EventReadJournal
 
     private readonly IEventStore _store;
     private readonly EventKeys _keys;
-    private readonly PatientEventStore _current;
-    private readonly PatientEventStore _live;                  // a live query waits for the store as long as it takes
+    private readonly RetryingEventStore _current;
+    private readonly RetryingEventStore _live;                  // a live query waits for the store as long as it takes
     private readonly PayloadSerializer _payloads;
     private readonly Lazy<EventAdapters> _adapters;
 
@@ -31,7 +31,7 @@ internal sealed class EventReadJournal
         var journal = config.GetString("write-plugin", "akka.persistence.journal.kv");
         var application = PluginApplication.OfQueries(key => system.Settings.Config.GetString(key, null), journal, config.GetString("application", null));
         (_store, _keys, _payloads) = (store, new EventKeys(application), new PayloadSerializer(system));
-        (_current, _live) = (new(store, config.GetTimeSpan("patience", PatientEventStore.DefaultPatience)), new(store, TimeSpan.MaxValue));
+        (_current, _live) = (new(store, config.GetTimeSpan("patience", RetryingEventStore.DefaultPatience)), new(store, TimeSpan.MaxValue));
         _adapters = new(() => Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal));
     }
 
@@ -82,7 +82,7 @@ internal sealed class EventReadJournal
             : new AllEventsReader(store, _keys, new OrderSizes()).ReadAsync(after, isLive, CancellationToken.None));
     }
 
-    private Source<EventEnvelope, NotUsed> Events(bool isLive, Func<PatientEventStore, IAsyncEnumerable<StoredEvent>> query) =>
+    private Source<EventEnvelope, NotUsed> Events(bool isLive, Func<RetryingEventStore, IAsyncEnumerable<StoredEvent>> query) =>
         Read(() => isLive ? RestoreCheck.FollowAsync(_store, _keys, query, CancellationToken.None) : query(_current), Adapt);
 
     private static long After(Offset offset) => offset switch

@@ -3,25 +3,20 @@ using System.Runtime.CompilerServices;
 namespace Kv.Actors.Events;
 
 /// <summary>An event as it is read.</summary>
-/// <param name="Id">The persistence id.</param>
-/// <param name="SequenceNr">The sequence number.</param>
 /// <param name="Offset">Its position in the query's result: the position among all events or those with a tag, or the sequence number.</param>
-/// <param name="Record">The event.</param>
 internal readonly record struct StoredEvent(string Id, long SequenceNr, long Offset, EventRecord Record);
 
 /// <summary>Reads events and persistence ids, either the current ones only or also future ones. Thread-safe.</summary>
 /// <remarks>Current data is read in pages, up to the revision of the first page. Later data comes from the store's change feed.</remarks>
-internal sealed class EventReader(PatientEventStore store, EventKeys keys)
+internal sealed class EventReader(RetryingEventStore store, EventKeys keys)
 {
     private const int EventsAtOnce = 64;
 
     /// <summary>Reads the events of a persistence id in order of their sequence numbers.</summary>
-    /// <param name="id">The persistence id.</param>
     /// <param name="from">The first sequence number.</param>
     /// <param name="to">The last sequence number; a live read also ends there.</param>
     /// <param name="isLive">Whether future events are also read.</param>
     /// <param name="atLeast">A revision that the state must include; 0 for every write acknowledged before.</param>
-    /// <param name="cancel">Ends the read.</param>
     public async IAsyncEnumerable<StoredEvent> ByIdAsync(
         string id, long from, long to, bool isLive, long atLeast, [EnumeratorCancellation] CancellationToken cancel)
     {
@@ -77,7 +72,6 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
     /// <summary>Reads the events with a tag in the order in which they were stored.</summary>
     /// <param name="after">The offset of the last event that is known; 0 for all.</param>
     /// <param name="isLive">Whether future events are also read.</param>
-    /// <param name="cancel">Ends the read.</param>
     public async IAsyncEnumerable<StoredEvent> ByTagAsync(string tag, long after, bool isLive, [EnumeratorCancellation] CancellationToken cancel)
     {
         var index = keys.TagOf(tag);
@@ -125,10 +119,8 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
     }
 
     /// <summary>Reads the last events with a tag, oldest first.</summary>
-    /// <param name="tag">The tag.</param>
     /// <param name="count">The number of events, of those stored so far.</param>
     /// <param name="isLive">Whether future events are also read.</param>
-    /// <param name="cancel">Ends the read.</param>
     public async IAsyncEnumerable<StoredEvent> LastByTagAsync(string tag, int count, bool isLive, [EnumeratorCancellation] CancellationToken cancel)
     {
         var (index, after, revision) = (keys.TagOf(tag), 0L, 0L);
@@ -155,7 +147,6 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
 
     /// <summary>Reads all persistence ids that have ever had an event, each once.</summary>
     /// <param name="isLive">Whether future ids are also read.</param>
-    /// <param name="cancel">Ends the read.</param>
     public async IAsyncEnumerable<string> IdsAsync(bool isLive, [EnumeratorCancellation] CancellationToken cancel)
     {
         var after = 0L;

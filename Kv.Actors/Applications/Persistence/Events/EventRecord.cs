@@ -33,7 +33,6 @@ internal sealed record EventRecord(
     /// <summary>Approximate size when encoded.</summary>
     public int Bytes => HeadBytes + PayloadManifest.Length + Payload.Length;
 
-    /// <summary>Encodes the record.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
         using var stream = new MemoryStream(Bytes);

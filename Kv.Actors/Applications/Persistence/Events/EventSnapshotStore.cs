@@ -31,7 +31,7 @@ internal abstract class EventSnapshotStore : SnapshotStore
         }
 
         (_store, _keys) = (store, new EventKeys(application));
-        _records = new SnapshotRecords(new PatientEventStore(store, config.GetTimeSpan("patience", PatientEventStore.DefaultPatience)), _keys);
+        _records = new SnapshotRecords(new RetryingEventStore(store, config.GetTimeSpan("patience", RetryingEventStore.DefaultPatience)), _keys);
         _payloads = PayloadSerializer.Of((ExtendedActorSystem)Context.System, Self.Path.Name);
     }
 

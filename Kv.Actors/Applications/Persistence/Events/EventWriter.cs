@@ -29,8 +29,8 @@ internal sealed class EventWriter
 
     private const int DeletedAtOnce = 100;
 
-    private readonly PatientEventStore _store;
-    private readonly PatientEventStore _once;                  // for the reads within a write, which has its own retries
+    private readonly RetryingEventStore _store;
+    private readonly RetryingEventStore _once;                  // for the reads within a write, which has its own retries
     private readonly EventFence _onceFence;
     private readonly EventKeys _keys;
     private readonly EventBatcher _batcher;
@@ -40,13 +40,11 @@ internal sealed class EventWriter
     private int _inSection;
 
     /// <summary>Creates the writer of a process.</summary>
-    /// <param name="store">The store.</param>
-    /// <param name="keys">The application's keys.</param>
     /// <param name="patience">How long a call is retried while the store does not answer.</param>
     /// <param name="eventsPerSection">Number of tagged events in a section of the tag index.</param>
     public EventWriter(IEventStore store, EventKeys keys, TimeSpan patience, int eventsPerSection = EventsPerSection)
     {
-        (_store, _once, _batcher) = (new PatientEventStore(store, patience), new PatientEventStore(store, TimeSpan.MinValue), new EventBatcher(store));
+        (_store, _once, _batcher) = (new RetryingEventStore(store, patience), new RetryingEventStore(store, TimeSpan.MinValue), new EventBatcher(store));
         (_keys, _patience, _eventsPerSection) = (keys, patience, eventsPerSection);
         (Fence, _onceFence) = (new EventFence(_store, keys), new EventFence(_once, keys));
     }
@@ -66,7 +64,6 @@ internal sealed class EventWriter
     }
 
     /// <summary>Writes events of an actor, all of them or none. An actor that has not recovered may append to any history.</summary>
-    /// <param name="owner">The actor.</param>
     /// <param name="events">The events, in order.</param>
     /// <param name="note">Another key to put in the same transaction.</param>
     /// <exception cref="EventStoreException">The events were not stored, or the outcome is unknown; the message says which and why.</exception>
@@ -74,7 +71,6 @@ internal sealed class EventWriter
         Fence.Writes.RunAsync(owner.Id, () => WriteInOrderAsync(owner, events, note));
 
     /// <summary>Deletes the events of a persistence id up to a sequence number. The highest number is remembered.</summary>
-    /// <param name="id">The persistence id.</param>
     /// <param name="toSequenceNr">The last event to delete.</param>
     /// <param name="owner">The actor that asks, if it has recovered; null for a tool, which may always delete.</param>
     /// <param name="cancel">Cancels the wait for a store that does not answer.</param>
@@ -124,7 +120,7 @@ internal sealed class EventWriter
     {
         var (began, hasTags) = (_store.Clock.GetTimestamp(), events.Any(static one => one.Record.Tags.Count > 0));
         var mayExist = hasTags;
-        for (var pause = PatientEventStore.FirstPause; ; pause = PatientEventStore.PauseAfter(pause))
+        for (var pause = RetryingEventStore.FirstPause; ; pause = RetryingEventStore.PauseAfter(pause))
         {
             try
             {

@@ -5,17 +5,22 @@ namespace Kv.Actors.Events;
 /// <summary>An event's entry in the order index.</summary>
 /// <param name="Position">Its offset (<see cref="EventPosition"/>).</param>
 /// <param name="Name">The persistence id as it is in keys.</param>
-/// <param name="SequenceNr">The sequence number.</param>
 internal readonly record struct OrderEntry(long Position, byte[] Name, long SequenceNr) : IComparable<OrderEntry>
 {
     /// <summary>The revision that created the event.</summary>
     public long Revision => EventPosition.RevisionOf(Position);
 
     /// <summary>Orders by position. Entries whose place in their transaction is still 0 are ordered by id and sequence number.</summary>
-    public int CompareTo(OrderEntry other) =>
-        Position != other.Position ? Position.CompareTo(other.Position)
-        : Name.AsSpan().SequenceCompareTo(other.Name) is var byName and not 0 ? byName
-        : SequenceNr.CompareTo(other.SequenceNr);
+    public int CompareTo(OrderEntry other)
+    {
+        if (Position != other.Position)
+        {
+            return Position.CompareTo(other.Position);
+        }
+
+        var byName = Name.AsSpan().SequenceCompareTo(other.Name);
+        return byName != 0 ? byName : SequenceNr.CompareTo(other.SequenceNr);
+    }
 
     /// <summary>Writes the entry as a difference from the entry before it.</summary>
     public void Write(BinaryWriter writer, OrderEntry before)
@@ -30,8 +35,14 @@ internal readonly record struct OrderEntry(long Position, byte[] Name, long Sequ
     /// <summary>Reads the entry after another one.</summary>
     public static OrderEntry Read(BinaryReader reader, OrderEntry before)
     {
-        var (position, length) = (before.Position + reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt());
-        var name = length == 0 ? before.Name : length <= EventKeys.MaxEscapedBytes ? reader.ReadBytes(length) : null;
+        var position = before.Position + reader.Read7BitEncodedInt64();
+        var length = reader.Read7BitEncodedInt();
+        var name = length switch
+        {
+            0 => before.Name,
+            _ when length <= EventKeys.MaxEscapedBytes => reader.ReadBytes(length),
+            _ => null,
+        };
         return new(position, name ?? throw new FormatException("An entry has no valid persistence id."), reader.Read7BitEncodedInt64());
     }
 }
@@ -48,7 +59,6 @@ internal static class OrderChunk
 {
     private const byte Version = 1;
 
-    /// <summary>Encodes entries.</summary>
     public static byte[] Encode(IEnumerable<OrderEntry> entries)
     {
         using var stream = new MemoryStream();

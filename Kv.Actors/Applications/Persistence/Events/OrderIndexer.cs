@@ -22,7 +22,7 @@ internal sealed record OrderSizes(int ChunkEntries = 1000, int SortBytes = 8 << 
 /// reports it too, which tells a query that it has caught up. The keys of all events are scanned only if the feed cannot supply the revisions after the head's:
 /// at first use, and after a compaction of them.
 /// </remarks>
-internal sealed class OrderIndexer(PatientEventStore store, EventKeys keys, OrderSizes sizes)
+internal sealed class OrderIndexer(RetryingEventStore store, EventKeys keys, OrderSizes sizes)
 {
     private const int ChunkBytes = 32 * 1024;
     private const int SweepBytes = 256 * 1024;
@@ -61,7 +61,6 @@ internal sealed class OrderIndexer(PatientEventStore store, EventKeys keys, Orde
     }
 
     /// <param name="wanted">A revision that the index must reach even without new events.</param>
-    /// <param name="cancel">Ends the sequence.</param>
     private async IAsyncEnumerable<long> FollowAsync(long wanted, [EnumeratorCancellation] CancellationToken cancel)
     {
         for (var unavailable = 0L; ;)                          // the feed cannot continue after this revision

@@ -10,12 +10,12 @@ internal static class RestoreCheck
     /// <summary>Runs a live query, which waits for the store without a limit.</summary>
     /// <exception cref="InvalidDataException">The last delivered event is lost.</exception>
     public static async IAsyncEnumerable<StoredEvent> FollowAsync(
-        IEventStore store, EventKeys keys, Func<PatientEventStore, IAsyncEnumerable<StoredEvent>> query, [EnumeratorCancellation] CancellationToken cancel)
+        IEventStore store, EventKeys keys, Func<RetryingEventStore, IAsyncEnumerable<StoredEvent>> query, [EnumeratorCancellation] CancellationToken cancel)
     {
         StoredEvent? last = null;
-        var patient = new PatientEventStore(store, TimeSpan.MaxValue)
+        var patient = new RetryingEventStore(store, TimeSpan.MaxValue)
         {
-            BeforeReset = token => last is { } one ? CheckAsync(new PatientEventStore(store, TimeSpan.MaxValue), keys, one, token) : Task.CompletedTask,
+            BeforeReset = token => last is { } one ? CheckAsync(new RetryingEventStore(store, TimeSpan.MaxValue), keys, one, token) : Task.CompletedTask,
         };
         await foreach (var one in query(patient).WithCancellation(cancel).ConfigureAwait(false))
         {
@@ -24,7 +24,7 @@ internal static class RestoreCheck
         }
     }
 
-    private static async Task CheckAsync(PatientEventStore store, EventKeys keys, StoredEvent last, CancellationToken cancel)
+    private static async Task CheckAsync(RetryingEventStore store, EventKeys keys, StoredEvent last, CancellationToken cancel)
     {
         var (found, _) = await store.GetAsync([EventKeys.Numbered(keys.EventsOf(last.Id), last.SequenceNr)], cancel).ConfigureAwait(false);
         var isKept = found[0] is { } stored

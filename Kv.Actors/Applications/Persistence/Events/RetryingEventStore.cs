@@ -3,9 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Kv.Actors.Events;
 
 /// <summary>A store whose reads are retried while the cluster does not answer. <see cref="CommitAsync"/> is not retried.</summary>
-/// <param name="store">The store.</param>
 /// <param name="patience">The time after which a call is not retried again.</param>
-internal sealed class PatientEventStore(IEventStore store, TimeSpan patience) : IEventStore
+internal sealed class RetryingEventStore(IEventStore store, TimeSpan patience) : IEventStore
 {
     private const int FirstPage = 64;
     private const int LargestPage = 2000;

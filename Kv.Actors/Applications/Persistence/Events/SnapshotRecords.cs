@@ -8,7 +8,7 @@ namespace Kv.Actors.Events;
 /// them. Thread-safe.
 /// </summary>
 /// <remarks>The saves and deletions of one persistence id are applied in the order of the calls.</remarks>
-internal sealed class SnapshotRecords(PatientEventStore store, EventKeys keys)
+internal sealed class SnapshotRecords(RetryingEventStore store, EventKeys keys)
 {
     private const int PartBytes = 512 * 1024;
     private const int Page = 10;
@@ -19,7 +19,6 @@ internal sealed class SnapshotRecords(PatientEventStore store, EventKeys keys)
     private readonly OrderedCalls _changes = new(store);
 
     /// <summary>Saves a snapshot, replacing any snapshot with the same sequence number.</summary>
-    /// <param name="id">The persistence id.</param>
     /// <param name="sequenceNr">The last event that the snapshot includes.</param>
     /// <param name="name">A name for the parts that is unique to this save.</param>
     /// <param name="actor">The actor that asks, which must know the last event; null if its journal is of another kind.</param>
@@ -29,11 +28,9 @@ internal sealed class SnapshotRecords(PatientEventStore store, EventKeys keys)
             id, sequenceNr, snapshot, name, write => CommitAsync(write, actor, $"Snapshot {sequenceNr} of {id} was not saved", CancellationToken.None)));
 
     /// <summary>Loads the newest snapshot within bounds; null if there is none.</summary>
-    /// <param name="id">The persistence id.</param>
     /// <param name="from">The lowest sequence number.</param>
     /// <param name="to">The highest.</param>
     /// <param name="isWanted">Filters snapshots by their timestamp.</param>
-    /// <param name="cancel">Cancels the read.</param>
     /// <exception cref="InvalidDataException">Parts of the snapshot are missing.</exception>
     public async Task<(long SequenceNr, EventRecord Record)?> LoadAsync(
         string id, long from, long to, Predicate<EventRecord> isWanted, CancellationToken cancel)

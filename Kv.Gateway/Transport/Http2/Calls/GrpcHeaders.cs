@@ -7,7 +7,6 @@ namespace Kv.Gateway.Http2.Calls;
 /// <summary>The header blocks of gRPC responses.</summary>
 internal static class GrpcHeaders
 {
-    /// <summary>gRPC's content type.</summary>
     public const string ContentType = "application/grpc";
 
     private static readonly SearchValues<char> _metadataName = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789-_.");

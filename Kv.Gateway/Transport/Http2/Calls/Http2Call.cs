@@ -28,7 +28,6 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     /// <inheritdoc/>
     public IFeatureCollection Features => Connection.Context.Features;
 
-    /// <summary>Begins the call.</summary>
     public void Begin(GrpcServer server, GrpcMethod method)
     {
         server.Begin(method, this, out var call);

@@ -46,7 +46,6 @@ internal sealed class MessageDecoder : DeserializationContext
 
     /// <summary>Returns grpc-go's status for a request body that ends in mid-message.</summary>
     /// <param name="received">Bytes received of the prefix and the message.</param>
-    /// <param name="type">The method's type.</param>
     /// <returns>Null when a request stream has ended cleanly; a partial prefix is ignored.</returns>
     public static Status? CutOff(long received, MethodType type)
     {

@@ -18,7 +18,6 @@ internal sealed class ResponseWriter<TRequest, TResponse>(GrpcMethod<TRequest, T
     public Task WriteAsync(TResponse message, CancellationToken cancellationToken) => WriteAsync(message).WaitAsync(cancellationToken);
 }
 
-/// <summary>A server-streaming method.</summary>
 internal sealed class ServerStreamingMethod<TRequest, TResponse>(
     Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse> handler, GrpcServerSetup setup)
         : GrpcMethod<TRequest, TResponse>(method, setup)

@@ -42,7 +42,6 @@ internal sealed class CertificateInfo
         }
     }
 
-    /// <summary>The certificate.</summary>
     public X509Certificate2 Certificate { get; }
 
     /// <summary>The subject alternative names.</summary>

@@ -11,10 +11,8 @@ internal enum NameKind
     /// <summary>A mailbox.</summary>
     Email = 1,
 
-    /// <summary>A DNS name.</summary>
     Dns = 2,
 
-    /// <summary>A URI.</summary>
     Uri = 6,
 
     /// <summary>An IP address; in constraints, a network.</summary>

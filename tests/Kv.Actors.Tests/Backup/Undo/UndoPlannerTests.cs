@@ -1,12 +1,12 @@
 using System.Text;
-using Kv.Actors.Adapters.Undo;
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Actors.Undo;
 using Kv.Testing;
 using Xunit;
 
-namespace Kv.Actors.Tests.Adapters.Undo;
+namespace Kv.Actors.Tests.Undo;
 
 /// <summary>Tests which keys an undo writes, and how it packs them. Lease 1 and 2 exist, and lease 3 is gone. Keys are Latin-1.</summary>
 public sealed class UndoPlannerTests

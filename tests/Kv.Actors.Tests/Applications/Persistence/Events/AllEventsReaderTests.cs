@@ -135,7 +135,7 @@ public sealed class AllEventsReaderTests
 
     private static string Text(StoredEvent one) => $"{one.Id} {one.SequenceNr}";
 
-    private AllEventsReader Reader() => new(new PatientEventStore(_store, TimeSpan.MaxValue), _keys, _sizes);
+    private AllEventsReader Reader() => new(new RetryingEventStore(_store, TimeSpan.MaxValue), _keys, _sizes);
 
     private List<StoredEvent> Read(long after = 0) => _store.Run(() => Reader().ReadAsync(after, isLive: false, CancellationToken.None).ToListAsync().AsTask());
 

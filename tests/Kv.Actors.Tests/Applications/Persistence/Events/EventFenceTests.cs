@@ -154,7 +154,7 @@ public sealed class EventFenceTests
         return actor;
     }
 
-    private SnapshotRecords Records(SimEventStore store) => new(new PatientEventStore(store, TimeSpan.MaxValue), _keys);
+    private SnapshotRecords Records(SimEventStore store) => new(new RetryingEventStore(store, TimeSpan.MaxValue), _keys);
 
     private void Write(Actor actor, long number) =>
         Run(() => actor.Writer.WriteAsync(actor.Owner, [new NewEvent(number, _record with { WriterGuid = actor.Owner.Name })]));

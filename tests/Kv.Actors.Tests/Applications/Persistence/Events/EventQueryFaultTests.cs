@@ -64,7 +64,7 @@ public sealed class EventQueryFaultTests
         Array.ForEach(["akka/events/b/", "akka/event-tags/t/", "akka/persistence-ids/", "akka/persistence-ids/b/"], prefix => Put(prefix + name));
         Write(2);
         Assert.All(live, query => Assert.Equal(2, Next(query)));
-        var reader = new EventReader(new PatientEventStore(_store, TimeSpan.MaxValue), _keys);
+        var reader = new EventReader(new RetryingEventStore(_store, TimeSpan.MaxValue), _keys);
         Assert.Equal(2, All(reader.ByTagAsync("t", 1 << 16, isLive: false, CancellationToken.None)).Count);
         Assert.Equal(2, All(reader.LastByTagAsync("t", 5, isLive: false, CancellationToken.None)).Count);
         Delete(2);

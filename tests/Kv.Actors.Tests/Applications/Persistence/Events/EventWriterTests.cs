@@ -47,7 +47,7 @@ public sealed class EventWriterTests
         private readonly CancellationTokenSource _stop = new();
         private readonly List<string> _seenLive = [];
         private readonly string[] _tags = seed % 2 == 0 ? [] : ["all"];       // those without are written with fewer conditions
-        private readonly PatientEventStore _patient = new(store, TimeSpan.MaxValue);
+        private readonly RetryingEventStore _patient = new(store, TimeSpan.MaxValue);
         private int _stopped;
 
         public void Check()

@@ -40,7 +40,7 @@ public sealed class SnapshotRecordsTests
         Assert.Contains("parts of snapshot 7 of cart are missing", Assert.Throws<InvalidDataException>(() => Load(store)).Message, StringComparison.Ordinal);
     }
 
-    private static SnapshotRecords Records(SimEventStore store) => new(new PatientEventStore(store, TimeSpan.Zero), _keys);
+    private static SnapshotRecords Records(SimEventStore store) => new(new RetryingEventStore(store, TimeSpan.Zero), _keys);
 
     private static Task Save(SnapshotRecords records, byte content) =>
         records.SaveAsync("cart", 7, new EventRecord("", 0, 0, "", "", [], Enumerable.Repeat(content, 600_000).ToArray()), $"save-{content}");
