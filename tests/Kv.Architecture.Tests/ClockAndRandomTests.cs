@@ -13,8 +13,10 @@ public partial class ClockAndRandomTests
     private static readonly Dictionary<string, (string[] Allowed, string Why)> _edges = new()
     {
         ["Kv.Persistence/Io/PhysicalDisk.cs"] = (["File", "FileStream"], "the one place where files are opened"),
-        ["Kv.Actors/Events/OrderSorter.cs"] = (["FileStream"], "a temporary file for a large sort; clients compile it too, and have no IDisk"),
-        ["Kv.Actors/Backups/BackupPace.cs"] = (["Task.Delay"], "lets the backup's own thread rest, by the clock that it is given"),
+        ["Kv.Actors/Applications/Persistence/Events/OrderSorter.cs"] =
+            (["FileStream"], "a temporary file for a large sort; clients compile it too, and have no IDisk"),
+        ["Kv.Actors/Backup/Scheduled/Files/BackupPace.cs"] = (["Task.Delay"], "lets the backup's own thread rest, by the clock that it is given"),
+        ["Kv.Actors/Backup/Continuous/Timelines/WaitingStore.cs"] = (["Task.Delay"], "waits between attempts, by the clock that it is given"),
         ["Kv.Persistence/Io/LockHolder.cs"] = (["File"], "reads the system's list of locks"),
         ["Kv.Persistence/Io/RemovedFiles.cs"] = (["File", "Thread"], "a part of the file system above: the blocks of removed files, freed at a disk's pace"),
         ["Kv.Persistence/Objects/DirectoryObjectStore.cs"] = (["File", "Guid.NewGuid"], "a directory that other processes share; simulations replace it"),
@@ -29,21 +31,23 @@ public partial class ClockAndRandomTests
         ["Kv.Persistence/Wal/WalLog.cs"] = (["File"], "a tuple element of that name"),
         ["Kv.Actors/Adapters/V2/V2Node.cs"] = (["DateTimeOffset"], "the expiry time in the stored format; it reads no clock"),
         ["Kv.Actors/Adapters/V2/V2Planner.cs"] = (["DateTimeOffset"], "computes an expiry time from the time that a caller gives; it reads no clock"),
-        ["Kv.Actors/Clustering/NodeLeases.cs"] = (["DateTimeOffset"], "wall time from the TimeProvider that it is given, to notice a machine's sleep"),
-        ["Kv.Actors/Clustering/StoreMembership.cs"] = (["DateTimeOffset"], "wall time from the TimeProvider that it is given, to measure a machine's sleep"),
-        ["Kv.Actors/Backups/BackupFile.cs"] = (["DateTime"], "a date in a file's name; it reads no clock"),
-        ["Kv.Actors/Backups/BackupSchedule.cs"] = (["DateTime"], "dates from the TimeProvider that it is given"),
-        ["Kv.Actors/Backups/BackupRetention.cs"] = (["DateTime"], "compares dates that a caller gives; it reads no clock"),
-        ["Kv.Actors/Backups/BackupSurvey.cs"] = (["DateTime"], "compares dates that a caller gives; it reads no clock"),
-        ["Kv.Actors/Backups/BackupListing.cs"] = (["DateTimeOffset"], "a date in a file's name; it reads no clock"),
-        ["Kv.Actors/Backups/BackupWriter.cs"] = (["DateTime"], "dates from the TimeProvider that it is given"),
+        ["Kv.Actors/Applications/AkkaCluster/Clustering/NodeLeases.cs"] =
+            (["DateTimeOffset"], "wall time from the TimeProvider that it is given, to notice a machine's sleep"),
+        ["Kv.Actors/Applications/AkkaCluster/Clustering/StoreMembership.cs"] =
+            (["DateTimeOffset"], "wall time from the TimeProvider that it is given, to measure a machine's sleep"),
+        ["Kv.Actors/Backup/Scheduled/Files/BackupFile.cs"] = (["DateTime"], "a date in a file's name; it reads no clock"),
+        ["Kv.Actors/Backup/Scheduled/Files/BackupSchedule.cs"] = (["DateTime"], "dates from the TimeProvider that it is given"),
+        ["Kv.Actors/Backup/Scheduled/Files/BackupRetention.cs"] = (["DateTime"], "compares dates that a caller gives; it reads no clock"),
+        ["Kv.Actors/Backup/Scheduled/Files/BackupSurvey.cs"] = (["DateTime"], "compares dates that a caller gives; it reads no clock"),
+        ["Kv.Actors/Backup/Scheduled/Files/BackupListing.cs"] = (["DateTimeOffset"], "a date in a file's name; it reads no clock"),
+        ["Kv.Actors/Backup/Scheduled/Files/BackupWriter.cs"] = (["DateTime"], "dates from the TimeProvider that it is given"),
         ["Kv.Actors/Adapters/Consul/Catalog/CatalogChanges.cs"] = (["DateTimeOffset"], "the stored time of a check's result; it reads no clock"),
         ["Kv.Actors/Adapters/Consul/Catalog/CatalogEntries.cs"] = (["DateTimeOffset"], "the stored time of a check's result; it reads no clock"),
         ["Kv.Actors/Adapters/Consul/Catalog/CatalogRecords.cs"] = (["DateTimeOffset"], "the stored time of a check's result; it reads no clock"),
         ["Kv.Actors/Adapters/Shared/StoreClient.cs"] = (["Task.Delay"], "the one place where adapters wait, by the clock that it is given"),
-        ["Kv.Actors/Metrics/EtcdCompatibilityMetrics.cs"] = (["ThreadPool"], "the runtime's own figures, read when somebody asks"),
-        ["Kv.Actors/Metrics/MetricsProcess.cs"] = (["File", "DateTime", "ThreadPool"], "the process's own figures, read from /proc when somebody asks"),
-        ["Kv.Actors/Metrics/MetricsInstruments.cs"] = (["Stopwatch"], "turns ticks that a caller took into seconds; it takes none"),
+        ["Kv.Actors/Common/Metrics/EtcdCompatibilityMetrics.cs"] = (["ThreadPool"], "the runtime's own figures, read when somebody asks"),
+        ["Kv.Actors/Common/Metrics/MetricsProcess.cs"] = (["File", "DateTime", "ThreadPool"], "the process's own figures, read from /proc when somebody asks"),
+        ["Kv.Actors/Common/Metrics/MetricsInstruments.cs"] = (["Stopwatch"], "turns ticks that a caller took into seconds; it takes none"),
     };
 
     [GeneratedRegex(
@@ -90,7 +94,8 @@ public partial class ClockAndRandomTests
     private static partial Regex Blocking { get; }
 
     private static bool IsShell(SourceFile file) =>
-        file.Folder is "Settings" or "Remoting" or "Bootstrap" or "Extensions" or "Node" or "Requests"
-        || (file.Folder == "Dispatch" && file.Name is not ("ActorLoad.cs" or "ActorPacer.cs" or "BusyActorQueue.cs" or "PacedExecutor.cs" or "PacedTurns.cs"))
-        || file.Folder.StartsWith("Features/", StringComparison.Ordinal) || _shellEndings.Any(ending => file.Name.EndsWith(ending, StringComparison.Ordinal));
+        ActorFolders.Shells.Contains(file.Folder)
+        || (file.Folder == "Common/Dispatch"
+            && file.Name is not ("ActorLoad.cs" or "ActorPacer.cs" or "BusyActorQueue.cs" or "PacedExecutor.cs" or "PacedTurns.cs"))
+        || _shellEndings.Any(ending => file.Name.EndsWith(ending, StringComparison.Ordinal));
 }

@@ -6,7 +6,7 @@ namespace Kv.Architecture.Tests;
 /// <summary>Checks that files, pages and sections exist that the documentation refers to.</summary>
 public sealed partial class DocumentationTests
 {
-    [GeneratedRegex(@"\]\((?!https?:)(?<path>[^)#\s]+)(?:#[^)]*)?\)")]
+    [GeneratedRegex(@"\]\((?!https?:)(?<path>[^)#\s]+)(?:#[^)]*)?\)|<a href=""(?!https?:)(?<path>[^""#]+)")]
     private static partial Regex Link { get; }
 
     [GeneratedRegex(@"`(?<path>[A-Za-z.]+/[A-Za-z./-]+\.(?:cs|conf|md))`")]

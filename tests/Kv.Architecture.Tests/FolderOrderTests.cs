@@ -16,35 +16,36 @@ public sealed class FolderOrderTests
             ["Threading", "GarbageCollection", "Logging"],
             ["Io"],
             ["Wal", "Objects"],
-            ["Bolt", "Etcd", "Journal"],
+            ["Bolt", "Etcd", "Journal/Log"],
             ["Checkpoint"],
             ["Incremental"],
             ["Plugins"],
+            ["Journal"],
             [""],
         ],
         ["Kv.Actors"] =
         [
-            ["Protos"],
-            ["Model", "Metrics", "Messaging"],
-            ["Mvcc", "Lease", "Auth", "Membership", "Raft", "Events"],
-            ["Watch", "State"],
-            ["Adapters/ZooKeeper/Wire"],
-            ["Adapters/ZooKeeper/Tree"],                       // a module of the state machine
-            ["Apply"],
-            ["Snapshots"],
-            ["Replication"],
-            ["Peers"],
-            ["Settings", "Remoting"],
-            ["Dispatch"],
-            ["Clustering", "Backups"],
-            ["ContinuousBackups"],
-            ["Bootstrap"],
-            ["Requests"],
-            ["Extensions"],
-            ["Features/*"],
+            ["Common/Protos"],
+            ["Common/Model", "Common/Metrics", "Common/Messaging"],
+            ["Store/Mvcc", "Lease", "Store/Auth", "Consensus/Membership", "Consensus/Raft", "Applications/Persistence/Events"],
+            ["Watch", "Store/State"],
+            ["Store/ZooKeeperTree/Wire"],
+            ["Store/ZooKeeperTree"],
+            ["Store/Apply"],
+            ["Store/Checkpoints"],
+            ["Consensus"],
+            ["Store", "Consensus/Peers"],
+            ["Node/Settings", "Consensus/Remoting"],
+            ["Common/Dispatch"],
+            ["Applications/AkkaCluster/Clustering", "Backup/Scheduled/Files"],
+            ["Backup/Continuous/Timelines"],
+            ["Node/Bootstrap"],
+            ["Node/Requests"],
+            ["Applications/Extensions"],
+            ["Maintenance/*", "Applications/AkkaCluster", "Applications/Persistence", "Backup/Scheduled", "Backup/Continuous"],
             ["Node"],
             ["Adapters/Shared"],
-            ["Adapters/*"],
+            ["Adapters/*", "Backup/Undo"],
         ],
         ["Kv.Gateway"] =
         [
@@ -56,6 +57,8 @@ public sealed class FolderOrderTests
             ["Protocols/*"],
             ["Ui"],
             ["Hosting"],
+            ["Commands"],
+            ["Commands/*"],
             [""],
         ],
         ["clients/Kv.Client"] =
@@ -93,7 +96,7 @@ public sealed class FolderOrderTests
 
     [Theory]
     [InlineData("Consul", "Config/", "ProtocolList.cs")]
-    [InlineData("ZooKeeper", "Config/", "ProtocolList.cs", "Program.cs")]
+    [InlineData("ZooKeeper", "Config/", "ProtocolList.cs", "Commands/ImportZooKeeper/", "CommandList.cs")]
     [InlineData("V2", "Config/", "ProtocolList.cs", "Transport/S3/")]        // S3 has a request named ListObjectsV2
     public void Only_its_folder_the_flags_and_the_protocol_list_name_an_optional_protocol(string protocol, params string[] others)
     {
@@ -103,6 +106,18 @@ public sealed class FolderOrderTests
             .Select(static file => file.Path)
             .ToList();
         Assert.True(findings.Count == 0, SourceTree.Report($"Move the code for {protocol} into its folder, behind IProtocol:", findings));
+    }
+
+    [Fact]
+    public void Adapters_reach_the_node_s_setup_and_actors_only_through_the_store_client()
+    {
+        string[] internals = ["NodeSetup", "Node.Setup", "Node.Actors"];
+        var findings = SourceTree.Of("Kv.Actors")
+            .Where(static file => file.Folder.StartsWith("Adapters/", StringComparison.Ordinal) || file.Folder == "Backup/Undo")
+            .Where(file => internals.Any(name => file.Code.Contains(name, StringComparison.OrdinalIgnoreCase)))
+            .Select(static file => file.Path)
+            .ToList();
+        Assert.True(findings.Count == 0, SourceTree.Report("Add what these files need to StoreClient:", findings));
     }
 
     /// <summary>Finds the most specific entry for a folder.</summary>

@@ -11,7 +11,7 @@ public partial class LayeringTests
 
     /// <summary>Folders in which a file may use Akka whatever its name.</summary>
     private static readonly string[] _shellFolders =
-        ["Logging", "Messaging", "Settings", "Remoting", "Dispatch", "Clustering", "Bootstrap", "Requests", "Extensions", "Features", "Node"];
+        [.. ActorFolders.Shells, "Common/Messaging", "Common/Dispatch", "Applications/AkkaCluster/Clustering", "Logging"];
 
     [GeneratedRegex(@"\bAkka\.|\busing Akka\b|\bIActorRef\b|\bActorRefs\b|\bILoggingAdapter\b|\bReceiveActor\b")]
     private static partial Regex Akka { get; }
@@ -95,6 +95,6 @@ public partial class LayeringTests
 
     /// <summary>Whether a file may use Akka. <c>RaftActor.Reads.cs</c> counts as <c>RaftActor.cs</c>.</summary>
     private static bool IsShell(SourceFile file) =>
-        (_shellFolders.Contains(file.Folder.Split('/')[0]) && (file.Project == "Kv.Actors" || file.Folder == "Logging"))
+        (_shellFolders.Contains(file.Folder) && (file.Project == "Kv.Actors" || file.Folder == "Logging"))
         || _shellEndings.Any(ending => $"{file.Name.Split('.')[0]}.cs".EndsWith(ending, StringComparison.Ordinal));
 }

@@ -92,7 +92,7 @@ public partial class ReferenceConfTests
     {
         foreach (var (block, source) in new[]
         {
-            ("kv.persistence.journal.", "Kv.Persistence/Plugins/WalJournal.cs"),
+            ("kv.persistence.journal.", "Kv.Persistence/Journal/WalJournal.cs"),
             ("kv.persistence.snapshot-store.", "Kv.Persistence/Plugins/CheckpointSnapshotStore.cs"),
         })
         {

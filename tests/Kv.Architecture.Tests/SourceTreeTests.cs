@@ -16,7 +16,7 @@ public class SourceTreeTests
     [Fact]
     public void A_file_knows_its_project_folder_and_lines()
     {
-        var file = new SourceFile("Kv.Actors/Raft/RaftCore.cs", "one\ntwo\nthree");
-        Assert.Equal(("Kv.Actors", "Raft", "RaftCore.cs", 3), (file.Project, file.Folder, file.Name, file.LineOf(9)));
+        var file = new SourceFile("Kv.Actors/Consensus/Raft/RaftCore.cs", "one\ntwo\nthree");
+        Assert.Equal(("Kv.Actors", "Consensus/Raft", "RaftCore.cs", 3), (file.Project, file.Folder, file.Name, file.LineOf(9)));
     }
 }

@@ -8,21 +8,26 @@ public class TestFoldersTests
     // Folders of suites that answer a question of their own rather than mirror one folder.
     private static readonly Dictionary<string, string[]> _extra = new()
     {
-        ["Kv.Actors"] = ["Raft/Scripts"],
+        ["Kv.Actors"] = ["Consensus/Raft/Scripts"],
         ["Kv.Gateway"] = ["Process", "Reference"],
         ["Kv.Persistence"] = [],
         ["Kv.Client"] = ["Akka", "Aspire", "Testing"],
     };
 
     /// <summary>Folders that only group others, and are left out of namespaces. The longer of two that overlap comes first.</summary>
-    private static readonly string[] _groups = ["/Protocols/Etcd/", "/Protocols/", "/Transport/", "/Frontend/", "/Features/"];
+    private static readonly string[] _groups = ["/Protocols/Etcd/", "/Protocols/", "/Transport/", "/Frontend/"];
 
     /// <summary>Files and folders with released types, which keep their namespace when they move.</summary>
     private static readonly (string Path, string Namespace)[] _released =
     [
-        ("Kv.Actors/Dispatch/", "Kv.Actors.Node"),
-        ("Kv.Actors/Requests/", "Kv.Actors.Node"),
-        ("Kv.Actors/Features/", "Kv.Actors.Node"),
+        ("Kv.Actors/Common/Dispatch/", "Kv.Actors.Node"),
+        ("Kv.Actors/Node/Requests/", "Kv.Actors.Node"),
+        ("Kv.Actors/Applications/AkkaCluster/", "Kv.Actors.Node"),
+        ("Kv.Actors/Applications/Persistence/", "Kv.Actors.Node"),
+        ("Kv.Actors/Backup/Scheduled/", "Kv.Actors.Node"),
+        ("Kv.Actors/Maintenance/Takeover/", "Kv.Actors.Node"),
+        ("Kv.Persistence/Journal/Log/", "Kv.Persistence.Journal"),
+        ("Kv.Persistence/Journal/", "Kv.Persistence.Plugins"),
         ("Kv.Gateway/Frontend/ErrorMap.cs", "Kv.Gateway.Grpc"),
         ("Kv.Gateway/Protocols/Status/", "Kv.Gateway.Http"),
         ("tests/Kv.Gateway.Tests/Protocols/Status/", "Kv.Gateway.Tests.Http"),
@@ -75,6 +80,12 @@ public class TestFoldersTests
 
     private static string NamespaceOf(string path)
     {
+        var parts = path.Split('/').SkipWhile(static part => part == "tests").ToArray();
+        if (parts is ["Kv.Actors" or "Kv.Actors.Tests", _, _, ..])
+        {
+            return $"{parts[0]}.{ActorFolders.NamespaceOf(string.Join('/', parts[1..^1]))}";
+        }
+
         var folder = _groups.Aggregate(path[..(path.LastIndexOf('/') + 1)], static (rest, group) => rest.Replace(group, "/", StringComparison.Ordinal));
         return string.Join('.', folder.TrimEnd('/').Split('/').SkipWhile(static part => part is "tests" or "clients"));
     }

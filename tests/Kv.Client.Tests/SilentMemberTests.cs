@@ -19,8 +19,6 @@ namespace Kv.Client.Tests;
 public sealed class SilentMemberTests
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan _longestStall = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan _oneElection = TimeSpan.FromSeconds(2.1);
 
     [Theory, EachServer]
     public async Task Leases_watches_reads_and_session_writes_leave_a_silent_endpoint_and_other_writes_are_not_repeated(ServerKind kind)
@@ -68,7 +66,7 @@ public sealed class SilentMemberTests
         await waiting.GetAsync("back");
         var back = Stopwatch.StartNew();
         await Task.WhenAll(user.WorkAsync(), waiting.PutAsync("back", "v"), next).WaitAsync(_patience);
-        Assert.InRange(back.Elapsed, TimeSpan.Zero, _longestStall);
+        Assert.InRange(back.Elapsed, TimeSpan.Zero, Failover.LongestStall);
     }
 
     /// <summary>The long cases mostly wait, so each has a class, which can run beside the others.</summary>
@@ -76,9 +74,19 @@ public sealed class SilentMemberTests
     [Timed]
     public sealed class PausedLeader
     {
-        [Theory, EachServer]
-        public Task Locks_leases_watches_and_persistent_actors_survive_20_pauses_of_the_leader(ServerKind kind) =>
-            SurviveAsync(kind, rounds: 20, static (_, leader) => Server.Pause(leader));
+        [Fact]
+        public Task Locks_leases_watches_and_persistent_actors_survive_20_pauses_of_the_leader() =>
+            SurviveAsync(ServerKind.KvActors, rounds: 20, static (_, leader) => Server.Pause(leader));
+    }
+
+    /// <inheritdoc cref="PausedLeader"/>
+    [SystemTier]
+    [Timed]
+    public sealed class PausedLeaderOfEtcd
+    {
+        [Fact]
+        public Task Locks_leases_watches_and_persistent_actors_survive_20_pauses_of_the_leader() =>
+            SurviveAsync(ServerKind.Etcd, rounds: 20, static (_, leader) => Server.Pause(leader));
     }
 
     /// <inheritdoc cref="PausedLeader"/>
@@ -111,7 +119,7 @@ public sealed class SilentMemberTests
 
             var heal = fault(cluster, leader);
             var stall = Stopwatch.StartNew();
-            var election = TimeElectionAsync(cluster, leader);
+            var election = Failover.TimeElectionAsync(cluster, leader);
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
             var stalled = stall.Elapsed;
             await kv.WatchAsync("abandoned", new KvWatchOptions { FromRevision = abandoned + 1 }).FirstAsync().AsTask().WaitAsync(_patience);
@@ -120,10 +128,10 @@ public sealed class SilentMemberTests
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
             var report = $"round {round}: leader {leader.Name}, elected after {elected}, stalled for {stalled}";
             TestContext.Current.TestOutputHelper?.WriteLine(report);
-            Assert.True(stalled <= _longestStall, report);
+            Assert.True(stalled <= Failover.LongestStall, report);
 
             // After a split vote there is no leader for longer than a 3-second lease lasts. Only the lock has to survive that.
-            var isRepeated = elected > _oneElection;
+            var isRepeated = elected > Failover.OneElection;
             repeatedElections += isRepeated ? 1 : 0;
             Assert.True(isRepeated || (a.Lease.IsHeld && b.Lease.IsHeld && c.Lease.IsHeld), $"{report}\n{string.Join('\n', a.Log, b.Log, c.Log)}");
             longest = stalled > longest ? stalled : longest;
@@ -145,13 +153,6 @@ public sealed class SilentMemberTests
         };
     }
 
-    private static async Task<TimeSpan> TimeElectionAsync(ProcessCluster cluster, KvServer oldLeader)
-    {
-        var clock = Stopwatch.StartNew();
-        await cluster.LeaderAsync(except: oldLeader);
-        return clock.Elapsed;
-    }
-
     /// <summary>An application with a short lease, a watch and a persistent actor.</summary>
     private sealed class User(KvClient kv, IHost host, KvLease lease, LogOfATest log, string id) : IAsyncDisposable
     {
@@ -165,7 +166,8 @@ public sealed class SilentMemberTests
 
         public static async Task<User> StartAsync(string[] urls, int first)
         {
-            var (options, log) = (new KvClientOptions { Endpoints = urls }, new LogOfATest());
+            var options = new KvClientOptions { Endpoints = urls };
+            var log = new LogOfATest();
             var kv = new KvClient(options, log);
             while (kv.Connection.Current != first)               // the first endpoint is drawn at random
             {

@@ -64,13 +64,17 @@ public sealed class PersistenceOutageTests(ITestOutputHelper output)
         var cart = Start(shop.System, "cart");
         for (var number = 1; number <= 6; number++)
         {
-            var resume = number > 1 ? Server.Pause(await cluster.LeaderAsync()) : null;
+            var oldLeader = await cluster.LeaderAsync();
+            var resume = number > 1 ? Server.Pause(oldLeader) : null;
             var paused = Stopwatch.StartNew();
+            var election = resume is null ? Task.FromResult(TimeSpan.Zero) : Failover.TimeElectionAsync(cluster, oldLeader);
             await cart.Ask<string>(new Add($"{number}"), Patience);
             Assert.Equal(number, (await live.ReadAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(Patience)).SequenceNr);
             Assert.Equal($"{number}: {string.Join(' ', Enumerable.Range(1, number))}", await shop.ContentOfAsync("cart"));
-            output.WriteLine($"event {number} took {paused.Elapsed}");
-            Assert.InRange(paused.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
+            var stalled = paused.Elapsed;
+            var elected = await election;
+            output.WriteLine($"event {number} took {stalled}, and the election {elected}");
+            Assert.InRange(stalled, TimeSpan.Zero, Failover.LongestStall);
             await (resume?.Invoke() ?? Task.CompletedTask);
         }
     }

@@ -341,6 +341,7 @@ public sealed class StartTests : IDisposable
         Assert.Matches(@"^etcd Version: \d+\.\d+\.\d+\n", version.Output);
         var help = await RunAsync("--help");
         Assert.Equal(0, help.ExitCode);
+        Assert.StartsWith("Usage: kvactors COMMAND", help.Output, StringComparison.Ordinal);
         Assert.Contains("--listen-client-urls", help.Output, StringComparison.Ordinal);
     }
 

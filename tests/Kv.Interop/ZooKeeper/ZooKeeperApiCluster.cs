@@ -18,6 +18,9 @@ internal sealed class ZooKeeperApiCluster : IAsyncDisposable
     /// <summary>The ZooKeeper port of each member.</summary>
     public IReadOnlyList<int> Ports { get; }
 
+    /// <summary>The URL of each member's etcd API.</summary>
+    public IReadOnlyList<string> Urls => _members.Urls;
+
     /// <summary>The connection string.</summary>
     public string Hosts => string.Join(',', Ports.Select(static port => $"127.0.0.1:{port}"));
 

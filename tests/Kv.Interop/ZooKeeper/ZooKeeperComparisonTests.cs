@@ -73,6 +73,14 @@ public sealed class ZooKeeperComparisonTests(ITestOutputHelper output)
         return answers.ToString();
     }
 
+    /// <summary>ZooKeeper closes a connection only after it has sent its queued replies, which may include that to one more ping.</summary>
+    private static async Task<string> PingZooKeeperAsync(RecordedSession side)
+    {
+        var first = await side.SendAsync(new Request(Opcode.Ping));
+        var second = await side.SendAsync(new Request(Opcode.Ping));
+        return second == RecordedSession.Closed ? second : first;
+    }
+
     /// <summary>Defects of ZooKeeper 3.8.0 that this service does not have.</summary>
     private async Task CompareDefectsAsync(ServerPair servers)
     {
@@ -95,7 +103,8 @@ public sealed class ZooKeeperComparisonTests(ITestOutputHelper output)
     private async Task CompareAsync(ServerPair servers, string name, Func<RecordedSession, Task<string>> action)
     {
         using var session = servers.NewSession();
-        var (theirs, ours) = await session.BothAsync(async side => $"{await action(side)}\nping: {await side.SendAsync(new Request(Opcode.Ping))}");
+        Task<string> PingAsync(RecordedSession side) => side == session.Theirs ? PingZooKeeperAsync(side) : side.SendAsync(new Request(Opcode.Ping));
+        var (theirs, ours) = await session.BothAsync(async side => $"{await action(side)}\nping: {await PingAsync(side)}");
         Note(theirs == ours, name, theirs, ours);
     }
 
