@@ -78,6 +78,20 @@ public class KvTransaction
     internal Task<KvTransactionResult> CommitRepeatablyAsync(CancellationToken cancellationToken) =>
         _connection is null ? CommitAsync(cancellationToken) : SendAsync(Rpcs.GuardedTxn, cancellationToken);
 
+    /// <summary>Executes the transaction exactly once; at least once if the user may not write markers.</summary>
+    internal async Task CommitOnceIfPermittedAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            Task committed = _session is null ? CommitAsync(cancellationToken) : CommitOnceAsync(cancellationToken);
+            await committed.ConfigureAwait(false);
+        }
+        catch (KvAccessDeniedException) when (_session is not null)
+        {
+            await CommitRepeatablyAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>
     /// Executes the transaction like <see cref="CommitAsync"/>, but throws as soon as the client leaves the member, without waiting for the timeout.
     /// It is for callers that find out the outcome themselves.

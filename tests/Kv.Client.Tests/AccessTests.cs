@@ -77,6 +77,8 @@ public sealed class AccessTests
         await using (var alice = Connect(server, "alice", "another"))
         {
             Assert.Equal(["r"], await alice.Auth.GetRolesAsync("alice"));
+            await new KvBarrier(alice, "own/closed").CloseAsync();               // needs no permission for markers
+            Assert.NotNull(await alice.GetAsync("own/closed"));
             await root.Auth.GrantPermissionAsync("r", KvRange.Prefix("kv-client/"), KvAccess.ReadWrite);
             await UseRecipesAsync(alice);
         }

@@ -12,9 +12,13 @@ namespace Kv.Client.Recipes;
 public sealed class KvBarrier(KvClient client, string name)
 {
     /// <summary>Closes it, if it is open.</summary>
+    /// <remarks>
+    /// The user should have permission for <see cref="KvClientOptions.MarkerPrefix"/>. Otherwise a request that is repeated during a failover may close the
+    /// barrier again after it was opened.
+    /// </remarks>
     /// <param name="lease">Opens the barrier when this lease ends; null to keep it closed.</param>
     public Task CloseAsync(KvLease? lease = null, CancellationToken cancellationToken = default) =>
-        client.Transaction().If(KvCondition.Missing(name)).Then(KvOperation.Put(name, "", lease)).CommitRepeatablyAsync(cancellationToken);
+        client.Transaction().If(KvCondition.Missing(name)).Then(KvOperation.Put(name, "", lease)).CommitOnceIfPermittedAsync(cancellationToken);
 
     /// <summary>Opens the barrier for all waiting and later processes.</summary>
     public Task OpenAsync(CancellationToken cancellationToken = default) =>

@@ -31,6 +31,28 @@ public sealed class RecipesTests(SharedServers servers)
     }
 
     [Theory, EachServer]
+    public async Task A_close_that_is_sent_again_does_not_close_a_barrier_that_was_opened_since(ServerKind kind)
+    {
+        await using var kv = await servers.ConnectAsync(kind);
+        await using var proxy = new TcpProxy(kv.Connection.Endpoints.Single().Port);
+        await using var behindProxy = new KvClient(new KvClientOptions { Endpoints = [proxy.Url], Timeout = _patience });
+        var barrier = new KvBarrier(behindProxy, "barrier/repeated");
+        await barrier.OpenAsync();                               // connects, and starts the client's session
+
+        Task closing;
+        using (proxy.Responses.Hold())
+        {
+            closing = barrier.CloseAsync();
+            await Eventually.HoldsAsync(async () => await kv.GetAsync("barrier/repeated") is not null);
+            await new KvBarrier(kv, "barrier/repeated").OpenAsync();
+            proxy.ResetConnections();
+        }
+
+        await closing;
+        Assert.Null(await kv.GetAsync("barrier/repeated"));
+    }
+
+    [Theory, EachServer]
     public async Task A_double_barrier_begins_when_all_have_arrived_and_ends_when_all_are_done(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
