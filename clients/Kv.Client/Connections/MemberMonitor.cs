@@ -127,7 +127,8 @@ internal sealed class MemberMonitor(
 
             if (isDue)
             {
-                (isWell, ticks) = (await CheckAsync(endpoint).ConfigureAwait(false), 0);
+                isWell = await CheckAsync(endpoint, wasWell: isWell).ConfigureAwait(false);
+                ticks = 0;
             }
 
             await Task.Delay(Tick, clock).ConfigureAwait(false);
@@ -135,25 +136,14 @@ internal sealed class MemberMonitor(
     }
 
     /// <summary>Probes a member and, unless it is well, the others. Returns whether it is well.</summary>
-    private async Task<bool> CheckAsync(int endpoint)
+    private async Task<bool> CheckAsync(int endpoint, bool wasWell)
     {
         using var end = new CancellationTokenSource();
         try
         {
             var began = clock.GetTimestamp();
-            var own = members.ProbeAsync(endpoint, end.Token);
-            await WaitAsync(own).ConfigureAwait(false);
-            var probes = new Task<ProbeResult>[count];
-            if (!IsWell(own))
-            {
-                for (var i = 0; i < count; i++)
-                {
-                    probes[i] = i == endpoint ? own : members.ProbeAsync(i, end.Token);
-                }
-
-                await WaitAsync(AnyWellAsync(probes)).ConfigureAwait(false);
-            }
-
+            var probes = await ProbeAsync(endpoint, headStart: wasWell ? AnswerTicks : 1, end.Token).ConfigureAwait(false);
+            var own = probes[endpoint];
             if (IsWell(own))
             {
                 Stay(endpoint, (await own.ConfigureAwait(false)).Term, began);
@@ -170,6 +160,47 @@ internal sealed class MemberMonitor(
         finally
         {
             await end.CancelAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Probes a member, and then the others, until one is well, all have answered, or the time is over.</summary>
+    /// <param name="headStart">The ticks for which the member may be silent before the others are probed.</param>
+    /// <returns>The last probe of each member; only that of the given member if it was well at once.</returns>
+    private async Task<Task<ProbeResult>[]> ProbeAsync(int endpoint, int headStart, CancellationToken cancellationToken)
+    {
+        var probes = new Task<ProbeResult>[count];
+        var own = members.ProbeAsync(endpoint, cancellationToken);
+        probes[endpoint] = own;
+        await WaitAsync(own, headStart).ConfigureAwait(false);
+        if (IsWell(own))
+        {
+            return probes;
+        }
+
+        for (var i = 0; i < count; i++)
+        {
+            probes[i] ??= members.ProbeAsync(i, cancellationToken);
+        }
+
+        var ticks = own.IsCompleted ? AnswerTicks : (2 * AnswerTicks) - headStart;
+        return await RepeatProbesAsync(probes, ticks, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits for probes. While a member is silent, those without a leader are probed again at each tick, because their election may end.</summary>
+    /// <returns>The last answered probe of each member, or its open probe if it has answered none.</returns>
+    private async Task<Task<ProbeResult>[]> RepeatProbesAsync(Task<ProbeResult>[] probes, int ticks, CancellationToken cancellationToken)
+    {
+        var answered = probes;
+        for (var waited = 1; ; waited++)
+        {
+            await WaitAsync(AnyWellAsync(probes), ticks: 1).ConfigureAwait(false);
+            answered = [.. probes.Zip(answered, static (last, earlier) => last.IsCompleted ? last : earlier)];
+            if (waited == ticks || Array.Exists(answered, IsWell) || Array.TrueForAll(answered, static probe => probe.IsCompleted))
+            {
+                return answered;
+            }
+
+            probes = [.. probes.Select((probe, i) => probe.IsCompleted ? members.ProbeAsync(i, cancellationToken) : probe)];
         }
     }
 
@@ -239,9 +270,9 @@ internal sealed class MemberMonitor(
         }
     }
 
-    private async Task WaitAsync(Task answer)
+    private async Task WaitAsync(Task answer, int ticks)
     {
-        for (var ticks = 0; ticks < AnswerTicks && !answer.IsCompleted; ticks++)
+        for (var waited = 0; waited < ticks && !answer.IsCompleted; waited++)
         {
             await answer.WaitAsync(Tick, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -22,6 +22,8 @@ public sealed class MemberMonitorTests : IProbedMembers, IDisposable
     public MemberMonitorTests() => _monitor = new MemberMonitor(
         3, this, _choice, new Reachability([new("http://a:1"), new("http://b:1"), new("http://c:1")], _clock, _log), _clock, _closed.Token);
 
+    public static MatrixTheoryData<int, double> Elections => new([0, 1], Enumerable.Range(4, 10).Select(static ticks => ticks * 0.25));
+
     [Fact]
     public void A_silent_member_is_left_after_a_second_for_a_member_that_answers()
     {
@@ -34,6 +36,24 @@ public sealed class MemberMonitorTests : IProbedMembers, IDisposable
         Assert.Equal(2, _choice.Current);
         Assert.Equal([0], _reconnected);
         Assert.Equal(["Warning: http://a:1/ did not answer (no answer to a probe); switching to http://c:1/"], _log.Lines);
+    }
+
+    /// <summary>The paused leader is the client's member or another one. After a split vote, the election may end at any time.</summary>
+    [Theory]
+    [MemberData(nameof(Elections))]
+    public void A_late_call_is_released_within_three_ticks_of_the_end_of_a_long_election(int paused, double electionSeconds)
+    {
+        Array.Fill(_answers, _leaderless);
+        _answers[paused] = null;
+        using var call = _monitor.AwaitCall(0, term: 7);
+        Pass(electionSeconds);
+        Assert.False(call.Released.IsCompleted);
+
+        Array.Fill(_answers, _well with { Term = 9 });
+        _answers[paused] = null;
+        Pass(0.75);
+        Assert.True(call.Released.IsCompleted);
+        Assert.NotEqual(paused, _choice.Current);
     }
 
     [Fact]
