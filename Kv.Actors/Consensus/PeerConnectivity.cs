@@ -19,12 +19,16 @@ public sealed class PeerConnectivity
     private volatile Peer[] _peers = [];                       // few enough for a linear search
     private long _appendsReceived;
     private long _appendsSent;
+    private long _lossesToLeader;
 
     /// <summary>The number of appends, including empty ones, that leaders have sent to this member.</summary>
     public long AppendsReceived => Volatile.Read(ref _appendsReceived);
 
     /// <summary>The number of appends, including empty ones, that this member has sent as leader.</summary>
     public long AppendsSent => Volatile.Read(ref _appendsSent);
+
+    /// <summary>The number of times that messages to the leader, such as forwarded writes, may have been lost.</summary>
+    internal long LossesToLeader => Volatile.Read(ref _lossesToLeader);
 
     /// <summary>The other members, by ascending id.</summary>
     public IEnumerable<NodeId> Members => _peers.Select(static peer => peer.Id);
@@ -126,6 +130,9 @@ public sealed class PeerConnectivity
 
     /// <summary>Counts an append that was sent. From any thread.</summary>
     public void CountAppendSent() => Interlocked.Increment(ref _appendsSent);
+
+    /// <summary>Adds one to <see cref="LossesToLeader"/>. From any thread.</summary>
+    internal void CountLossToLeader() => Interlocked.Increment(ref _lossesToLeader);
 
     /// <summary>Marks connected members as lost that were silent for <paramref name="limit"/>, and returns them.</summary>
     /// <returns>The members that were marked as lost.</returns>

@@ -232,6 +232,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         if (member == _core.Leader)
         {
             _forwards.Restart();
+            _setup.Member.Connected.CountLossToLeader();
         }
     }
 

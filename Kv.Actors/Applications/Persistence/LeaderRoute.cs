@@ -4,7 +4,8 @@ namespace Kv.Actors.EventStore;
 
 /// <summary>The way that a member's proposals take to the leader. A proposal may be lost when it changes.</summary>
 /// <param name="ConnectedSince">When the connection to the leader began; null if this member is the leader, or has no connection to it.</param>
-internal readonly record struct LeaderRoute(ulong Term, MonotonicTime? ConnectedSince)
+/// <param name="Losses">Rises when messages to the leader are dropped. Streams are one-way, so the leader may be heard all the while.</param>
+internal readonly record struct LeaderRoute(ulong Term, MonotonicTime? ConnectedSince, long Losses = 0)
 {
     /// <summary>The interval at which an unanswered proposal checks the route, and the time that it has to be answered after a change.</summary>
     public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);

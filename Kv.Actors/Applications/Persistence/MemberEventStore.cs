@@ -133,8 +133,9 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
 
         throw Failure(Route()?.Term == sent?.Term ? KvError.TimeoutDueToConnectionLost : KvError.LeaderChanged);
 
-        LeaderRoute? Route() =>
-            services.Status.Raft is { HasLeader: true } raft ? new LeaderRoute(raft.Term, services.Peers.ConnectedSince(new NodeId(raft.Leader))) : null;
+        LeaderRoute? Route() => services.Status.Raft is { HasLeader: true } raft
+            ? new LeaderRoute(raft.Term, services.Peers.ConnectedSince(new NodeId(raft.Leader)), services.Peers.LossesToLeader)
+            : null;
     }
 
     private static TxnRequest RequestOf(EventStoreWrite write)

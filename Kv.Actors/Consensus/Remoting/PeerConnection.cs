@@ -77,6 +77,10 @@ internal sealed class PeerConnection : IPeerConnection, IPeerStreamObserver
         {
             _transport.Unreachable(this, reason);
         }
+        else
+        {
+            _transport.Lost(Member.Id);                        // the stream has dropped its queue
+        }
     }
 
     private async Task CloseAsync()

@@ -1,4 +1,5 @@
 using Kv.Actors.Peers;
+using Kv.Actors.Raft;
 
 namespace Kv.Actors.Remoting;
 
@@ -76,7 +77,10 @@ internal sealed class PeerStream
             }
 
             _running ??= Task.Run(RunAsync);
-            return !_isDown && _queue.TryAdd(message);
+
+            // Raft repeats its other messages. A forwarded write shows that the leader was just heard, so the next attempt will probably succeed.
+            var mayQueue = !_isDown || message is PeerMessage.Consensus { Message: RaftMessage.Propose };
+            return mayQueue && _queue.TryAdd(message);
         }
     }
 

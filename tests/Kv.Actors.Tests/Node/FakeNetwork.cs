@@ -15,6 +15,9 @@ internal sealed class FakeNetwork
     /// <summary>Called for every message; false drops it.</summary>
     public Func<PeerMessage, bool> Passes { get; set; } = static _ => true;
 
+    /// <summary>Called for every message; false drops it and tells the sender, as a stream that is down does.</summary>
+    public Func<PeerMessage, bool> Accepts { get; set; } = static _ => true;
+
     /// <summary>Called for every message; may change it.</summary>
     public Func<PeerMessage, PeerMessage> Rewrite { get; set; } = static message => message;
 
@@ -51,6 +54,11 @@ internal sealed class FakeNetwork
     {
         public bool TrySend(PeerMessage sent)
         {
+            if (!network.Accepts(sent))
+            {
+                return false;
+            }
+
             if (network._endpoints.TryGetValue(to, out var endpoint) && !network._cut.GetValueOrDefault((from, to)) && network.Passes(sent))
             {
                 endpoint.Tell(PeerWire.Decode(PeerWire.Encode(network.Rewrite(sent))), ActorRefs.NoSender);

@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
+using Kv.Actors.Raft;
 using Kv.Actors.Remoting;
 using Kv.Testing;
 using Xunit;
@@ -51,6 +52,27 @@ public sealed class PeerStreamTests : IPeerStreamObserver
         Assert.True(stream.TrySend(new PeerMessage.Removed()));
         await stream.CloseAsync().WaitAsync(PatientTestKit.Patience);
         Assert.False(stream.TrySend(new PeerMessage.Removed()));
+    }
+
+    [Fact]
+    public async Task A_forwarded_write_waits_for_the_next_attempt_to_connect()
+    {
+        var attempts = 0;
+        var second = new TaskCompletionSource<Stream>();
+        var stream = new PeerStream(
+            _ => Interlocked.Increment(ref attempts) > 1 ? second.Task : Task.FromException<Stream>(new IOException("no answer")),
+            this, 1 << 20, 4096, TimeProvider.System);
+        stream.TrySend(new PeerMessage.Removed());
+        Assert.Equal("unreachable", await NextAsync());
+
+        var forward = new RaftMessage.Propose([new Entry(0, 0, EntryType.Normal, "write"u8.ToArray())]) { From = 1, To = 2 };
+        Assert.True(stream.TrySend(new PeerMessage.Consensus(forward)));
+
+        var opened = new SilentStream();
+        second.SetResult(opened);
+        Assert.Equal("opened", await NextAsync());
+        await stream.CloseAsync().WaitAsync(PatientTestKit.Patience);
+        Assert.True(opened.ToArray().AsSpan().IndexOf("write"u8) >= 0);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
+using Kv.Actors.Raft;
 using Kv.Actors.Remoting;
 using Kv.Actors.Replication;
 using Kv.Actors.Tests.Raft;
@@ -89,6 +90,18 @@ public sealed class PeerTransportTests : PatientTestKit
         {
             await UntilSentAsync(toTwo, Inbox(two));
         }
+
+        Assert.Equal(_two.Value, (await inbox.NextAsync<RaftCommand.Unreachable>()).Member);
+    }
+
+    [Fact]
+    public async Task A_forwarded_write_that_is_dropped_by_a_failed_attempt_to_connect_is_reported()
+    {
+        await using var one = await StartAsync(_one, _oneUrl);
+        var inbox = Inbox(one);
+        var forward = new RaftMessage.Propose([]) { From = _one.Value, To = _two.Value };
+
+        Assert.True(one.Connect(Member(_two, _twoUrl)).TrySend(new PeerMessage.Consensus(forward)));
 
         Assert.Equal(_two.Value, (await inbox.NextAsync<RaftCommand.Unreachable>()).Member);
     }

@@ -3,6 +3,8 @@ using Akka.Persistence;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Actors.Peers;
+using Kv.Actors.Raft;
 using Kv.Actors.Settings;
 using Kv.Actors.Tests.Node;
 using Xunit;
@@ -40,6 +42,26 @@ public sealed class MemberPersistenceTests : PersistenceSpec, IAsyncDisposable
         Assert.True((await node.Context.CommitAsync(new KvTxn().Put("other", new string('x', 100_000)))).Succeeded);
         Assert.False(node.PublishedState.Current.Alarms.HasNoSpace);
         Assert.StartsWith("6: xxx", await ContentOf(Start(node.System, "cart")), StringComparison.Ordinal);       // and actors still recover
+    }
+
+    /// <summary>After a partition, a member may hear its leader before it can send to it. All its persistent actors wait for the dropped write.</summary>
+    [Fact]
+    public async Task A_write_that_was_dropped_on_its_way_to_the_leader_is_repeated_before_it_times_out()
+    {
+        _cluster = await TestCluster.BootstrapAsync(hocon: "kv.raft.election-timeout = 3s", names: ["a", "b"]);
+        var follower = _cluster[_cluster.Follower(await _cluster.LeaderAsync())];
+        var cart = Start(follower.System, "cart");
+        await cart.Ask<string>(new Add("apple"), Patience);
+        var forwards = 0;
+        _cluster.Network.Accepts = message => !HasPear(message) || Interlocked.Increment(ref forwards) > 1;
+
+        await cart.Ask<string>(new Add("pear"), Patience);
+
+        Assert.Contains(follower.Setup.Member.Waiting.Waiting(), static dropped => dropped.Bytes.Span.IndexOf("pear"u8) >= 0);
+        Assert.Equal("2: apple pear", await ContentOf(Start(follower.System, "cart")));
+
+        static bool HasPear(PeerMessage message) => message is PeerMessage.Consensus { Message: RaftMessage.Propose forward }
+            && forward.Entries.Any(static entry => entry.Data.Span.IndexOf("pear"u8) >= 0);
     }
 
     /// <summary>The first release kept events in each member's own log, so actors with one id had a separate history on each member.</summary>
