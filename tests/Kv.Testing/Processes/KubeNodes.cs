@@ -199,6 +199,11 @@ public sealed partial class KubeNodes : IAsyncDisposable
         else if (!pod.Process!.IsRunning)
         {
             var code = await pod.Process.Ended;
+            if (code == 0 && await IsScaledAwayAsync(pod))
+            {
+                return;                                        // the member has left the cluster before the controller has deleted its pod
+            }
+
             ReportRestart(pod, $"exited with code {code} after {pod.Failures} failed liveness probes");
             await pod.Process.DisposeAsync();
             await StartAsync(pod);
@@ -207,6 +212,19 @@ public sealed partial class KubeNodes : IAsyncDisposable
         {
             await ProbeAsync(pod, path);
         }
+    }
+
+    /// <summary>Whether a pod's ordinal is beyond the replicas of its StatefulSet.</summary>
+    private async Task<bool> IsScaledAwayAsync(Pod pod)
+    {
+        var dash = pod.Name.LastIndexOf('-');
+        if (dash < 0 || !int.TryParse(pod.Name.AsSpan(dash + 1), CultureInfo.InvariantCulture, out var ordinal))
+        {
+            return false;
+        }
+
+        var (status, set) = await _kube.SendAsync(HttpMethod.Get, $"/apis/apps/v1/namespaces/{pod.Space}/statefulsets/{pod.Name[..dash]}");
+        return status == 200 && ordinal >= (int)set["spec"]!["replicas"]!;
     }
 
     private void ReportRestart(Pod pod, string cause)
