@@ -72,7 +72,7 @@ internal sealed class AppliedLog(long maxBytes)
         }
     }
 
-    /// <summary>Frees the arrays of released entries that have not been reused. Call it once for each round of uploads.</summary>
+    /// <summary>Frees the arrays of released entries that have not been reused.</summary>
     public void FreeSpare()
     {
         lock (_gate)

@@ -16,6 +16,9 @@ internal sealed class LogUploader(BackupSource source)
     /// <summary>The uploads that a report names. A member that has missed more of them lists the timeline.</summary>
     private const int ReportedUploads = 16;
 
+    /// <summary>Rounds differ in size. If each freed the arrays that it has not reused, the next would allocate large objects again.</summary>
+    private static readonly TimeSpan _spareLifetime = TimeSpan.FromMinutes(1);
+
     private readonly UploadTurn _turn = new(source.Self, source.Settings.UploadInterval);
     private readonly LogContent.Writer _writer = new();
     private readonly MonotonicTime _started = source.Now;
@@ -23,6 +26,7 @@ internal sealed class LogUploader(BackupSource source)
     private volatile LogObject[] _uploads = [];
     private ulong _appliedBefore;
     private MonotonicTime? _listed;
+    private MonotonicTime _freedSpare = source.Now;
 
     /// <summary>The end of the timeline as far as it is known, also after a failure; null before the first listing. Readable from any thread.</summary>
     public TimelineTip? Tip => _tip;
@@ -100,9 +104,15 @@ internal sealed class LogUploader(BackupSource source)
         var keys = source.Peers.Current(now).Select(static report => report.Key).OfType<uint>().ToList();
         var isBaseEncrypted = _tip?.Base is { Segments.Key: not BackupKeys.NoKey };
         var awaitsReports = keys.Count == 0 && source.Root.Members.Count > 1 && now.Since(_started) < PeerBackups.Lifetime;
-        if (keys.Exists(static key => key != BackupKeys.NoKey) || (isBaseEncrypted && awaitsReports))
+        if (keys.Exists(static key => key != BackupKeys.NoKey))
         {
             throw new InvalidDataException("this member uploads nothing, because other members encrypt the backup: give it the same --backup-key-file");
+        }
+
+        if (isBaseEncrypted && awaitsReports)
+        {
+            throw new InvalidDataException(
+                "the backup is encrypted, and this member does not encrypt (--backup-key-file): it waits up to a minute to learn whether the others still do");
         }
     }
 
@@ -142,7 +152,7 @@ internal sealed class LogUploader(BackupSource source)
     {
         var (tip, root) = (_tip!, source.Root);
         var uploaded = tip.Newest?.Index ?? 0;
-        source.Log.FreeSpare();
+        FreeSpareIfDue();
         source.Log.Trim(uploaded);
         if (uploaded >= _appliedBefore)
         {
@@ -176,6 +186,16 @@ internal sealed class LogUploader(BackupSource source)
         }
 
         return hasGap;
+    }
+
+    private void FreeSpareIfDue()
+    {
+        var now = source.Now;
+        if (now.Since(_freedSpare) >= _spareLifetime)
+        {
+            _freedSpare = now;
+            source.Log.FreeSpare();
+        }
     }
 
     /// <returns>Null if the first entry has been dropped meanwhile.</returns>
