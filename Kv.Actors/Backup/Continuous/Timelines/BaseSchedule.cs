@@ -35,7 +35,7 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
     /// <param name="time">In milliseconds since 1970.</param>
     public BaseReason? WhyDue(ulong applied, MemberSet members, long time)
     {
-        var uploadsLog = (Tip.Tail?.Member ?? Tip.Base?.Segments.Member) == Self;
+        var uploadsLog = Tip.Uploader == Self;
         if (Tip.Base is not { } last || Tip.NeedsBase || IsDamaged || HasOtherKey)
         {
             var takesOver = IsAbandoned && (Tip.NeedsBase || IsDamaged) && applied >= Tip.Newest?.Index;

@@ -1,3 +1,4 @@
+using Kv.Actors.Model;
 using Kv.Actors.State;
 
 namespace Kv.Actors.ContinuousBackups;
@@ -17,6 +18,9 @@ internal sealed record TimelineTip(TimelineName Timeline, BaseObject? Base)
 
     /// <summary>The newest state that any object has; null without objects.</summary>
     public BackupPosition? Newest => Tail?.Last ?? Base?.Position;
+
+    /// <summary>The member that has uploaded the newest object; null without objects.</summary>
+    public NodeId? Uploader => Tail?.Member ?? Base?.Segments.Member;
 
     /// <summary>Whether the newest entries cannot be restored until there is a new base.</summary>
     public bool NeedsBase => End is not { } end || end.Index < Tail?.Last.Index;

@@ -81,7 +81,7 @@ internal sealed class TimelineVerifier(BackupSource source, TimelineSurvey surve
         }
 
         var hasStopped = now.Since(_unchanged.Value.Since) >= source.Settings.SurveyInterval * TakeoverSurveys;
-        var uploadsLog = (tip.Tail?.Member ?? tip.Base?.Segments.Member) == source.Self;
+        var uploadsLog = tip.Uploader == source.Self;
         var lastWriter = newest?.Member ?? tip.Base?.Segments.Member;
         return uploadsLog || lastWriter == source.Self || hasStopped;
     }
