@@ -44,7 +44,7 @@ public static partial class RecoveryAdvice
     private static bool IsApart(string dataDir, string? walDir) => walDir is not null && walDir != $"{dataDir}/member/wal";
 
     /// <summary>Quotes a path for a shell if necessary.</summary>
-    private static string Quote(string path) => Plain().IsMatch(path) ? path : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    internal static string Quote(string path) => Plain().IsMatch(path) ? path : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     [GeneratedRegex(@"\A[\w./:@%+,-]+\z", RegexOptions.ECMAScript)]
     private static partial Regex Plain();

@@ -63,7 +63,7 @@ internal sealed record RestorePlan
         get
         {
             // The command reads the location and the point only from its command line, so the advice has to spell them out.
-            var flags = Continuous?.Flags ?? $"--restore-from={Backup.Path}";
+            var flags = Continuous?.Flags ?? $"--restore-from={RecoveryAdvice.Quote(Backup.Path)}";
             var recover = $"run this on every member, and add the member's other flags or its configuration file: kvactors recover {flags}";
             if (LaterBackup is { } later)
             {
@@ -84,7 +84,8 @@ internal sealed record RestorePlan
             return continuous.IsReplaced
                 ? $"{reason} To restore the latest state, remove --restore-to, and name no timeline in --restore-from. "
                     + $"To go back on purpose, move {successors} to another prefix, or {recover}"
-                : $"{reason} That timeline went on too, as after a drill. To restore this state, name its folder: --restore-from={Backup.Path}";
+                : $"{reason} That timeline went on too, as after a drill. To restore this state, name its folder: "
+                    + $"--restore-from={RecoveryAdvice.Quote(Backup.Path)}";
         }
     }
 

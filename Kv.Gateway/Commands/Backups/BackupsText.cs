@@ -3,6 +3,7 @@ using Kv.Actors.Backups;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Settings;
+using Kv.Persistence.Io;
 using static System.FormattableString;
 
 namespace Kv.Gateway.Commands.Backups;
@@ -36,13 +37,13 @@ internal static class BackupsText
 
         foreach (var refusal in listing.Refusals)
         {
-            yield return $"--restore-from={directory} would be refused: {refusal}";
+            yield return $"--restore-from={RecoveryAdvice.Quote(directory)} would be refused: {refusal}";
         }
 
         var chosen = listing.Lineages.SelectMany(static group => group.Backups).Where(static backup => backup.IsChosen).ToList();
         if (chosen.Count > 0)
         {
-            yield return $"* --restore-from={directory} takes this file";
+            yield return $"* --restore-from={RecoveryAdvice.Quote(directory)} takes this file";
         }
 
         foreach (var backup in chosen)
@@ -77,7 +78,7 @@ internal static class BackupsText
         }
 
         var to = arguments.Point.Time is { } time ? RestorePoint.FormatTime(time) : arguments.Point.Revision?.ToString(CultureInfo.InvariantCulture);
-        var flags = $"--restore-from={arguments.Location}{(to is null ? "" : $" --restore-to={to}")}";
+        var flags = $"--restore-from={RecoveryAdvice.Quote(arguments.Location)}{(to is null ? "" : $" --restore-to={to}")}";
         foreach (var refusal in listing.Refusals)
         {
             yield return $"{flags} would be refused: {refusal}";

@@ -30,7 +30,7 @@ internal sealed class BackupKeys
     public uint Current => _keys[0].Id;
 
     /// <summary>The flag that gives a command these keys, after a space; empty without a key file.</summary>
-    public string FileFlag => _path.Length == 0 ? "" : $" --backup-key-file={_path}";
+    public string FileFlag => _path.Length == 0 ? "" : $" --backup-key-file={RecoveryAdvice.Quote(_path)}";
 
     /// <summary>Reads a key file.</summary>
     /// <param name="path">Empty for <see cref="None"/>.</param>

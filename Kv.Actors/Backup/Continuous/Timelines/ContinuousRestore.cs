@@ -102,7 +102,7 @@ internal sealed class ContinuousRestore : IDisposable
                 GivenUp = [chosen.End, .. successors],
                 Successors = [.. inTheWay.Select(static end => end.Path), .. repeatedIn],
                 IsReplaced = isReplaced || isRepeated,
-                Flags = $"--restore-from={chosen.Timeline.Location}{FlagOf(point)}{keys.FileFlag}",
+                Flags = $"--restore-from={RecoveryAdvice.Quote(chosen.Timeline.Location)}{FlagOf(point)}{keys.FileFlag}",
             };
             restore._warnings.AddRange(successors.Select(static end => $"A cluster that was restored from this timeline has continued in {end.Path}."));
             return restore;

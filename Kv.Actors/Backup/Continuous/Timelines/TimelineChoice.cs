@@ -1,6 +1,7 @@
 using Kv.Actors.Backups;
 using Kv.Actors.Membership;
 using Kv.Actors.Settings;
+using Kv.Persistence.Io;
 using Kv.Persistence.Objects;
 using Kv.Persistence.Threading;
 
@@ -176,7 +177,7 @@ internal sealed class TimelineChoice
         var forks = timelines.SelectMany(earlier => timelines.Where(later => later.DescendsFrom(earlier))
             .Select(later => $" {earlier.Timeline.Location} went on after {later.Timeline.Location} was restored from it, as after a drill.")).ToList();
         var kind = forks.Count > 0 ? "histories that have diverged" : "backups of several clusters or unrelated histories";
-        var compare = $"kvactors backups {_location}{timelines[0].Timeline.Keys.FileFlag}";
+        var compare = $"kvactors backups {RecoveryAdvice.Quote(_location)}{timelines[0].Timeline.Keys.FileFlag}";
         return new InvalidDataException(
             $"{_location} has {kind}: {string.Join(" and ", timelines)}.{string.Concat(forks)} Run \"{compare}\" to compare them. "
             + "Then name one of these folders as the location, or move the others to another prefix");

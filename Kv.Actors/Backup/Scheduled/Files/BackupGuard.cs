@@ -29,6 +29,6 @@ internal static class BackupGuard
         $"this cluster has run before, but this member has no data: {settings.Directory} has a backup of {backup.Taken:yyyy-MM-dd HH:mm} UTC, "
         + $"revision {backup.Revision}. If the data is on a volume that is not mounted, mount it. "
         + $"If another member still has its data, which may be newer, start that member or run \"kvactors recover\" there. "
-        + $"To restore the backup, add --restore-from={settings.Directory} on every member. "
+        + $"To restore the backup, add --restore-from={RecoveryAdvice.Quote(settings.Directory)} on every member. "
         + $"To start an empty cluster instead, give it a new --initial-cluster-token or another --backup-dir");
 }

@@ -67,7 +67,8 @@ internal static class BackupSearch
         if (Ambiguity(latest, usable) is { } ambiguity)
         {
             throw new InvalidDataException(
-                $"{from} has {ambiguity}. Run \"kvactors backups {from}\" to compare them, and name the file to restore in \"kvactors recover\"");
+                $"{from} has {ambiguity}. Run \"kvactors backups {RecoveryAdvice.Quote(from)}\" to compare them, "
+                + "and name the file to restore in \"kvactors recover\"");
         }
 
         var chosen = latest[0].Newest;
@@ -165,7 +166,7 @@ internal static class BackupSearch
         throw new InvalidDataException(string.Create(
             CultureInfo.InvariantCulture,
             $"{catalog.Directory} has backups of {count} clusters, and none has this member's cluster id or peer URL. "
-            + $"Run \"kvactors backups {catalog.Directory}\" to compare them, and name the file to restore"));
+            + $"Run \"kvactors backups {RecoveryAdvice.Quote(catalog.Directory)}\" to compare them, and name the file to restore"));
     }
 
     /// <summary>A file that this user may not read is not damaged: taking an older one instead would lose data for no reason.</summary>

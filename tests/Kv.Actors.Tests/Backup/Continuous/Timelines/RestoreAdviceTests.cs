@@ -94,6 +94,31 @@ public partial class RestoreAdviceTests
         Assert.Equal("old", await cluster.GetAsync("a", "k"));
     }
 
+    [Fact]
+    public async Task Paths_in_a_recommended_command_are_quoted_for_the_shell()
+    {
+        await using var cluster = new TestCluster(hocon: Hocon);
+        var folder = Directory.CreateDirectory(cluster.PathOf("my backups")).FullName;
+        var keyFile = cluster.PathOf("my key");
+        await File.WriteAllTextAsync(keyFile, "none");
+        await cluster.StartAsync("a", ["a"]);
+        await cluster.UploadedAsync();
+        await cluster.StopAsync("a");
+        using var directory = Open(folder);
+        foreach (var (name, content) in cluster.Bucket)
+        {
+            await directory.PutAsync(name, content, CancellationToken.None);
+        }
+
+        using var restore = await ContinuousRestore.FindAsync(
+            folder, RestorePoint.Latest, owner: null, BackupKeys.Read(PhysicalDisk.Instance, keyFile), Open, BackgroundExecutor.Threads,
+            CancellationToken.None);
+
+        Assert.Equal($"--restore-from='{restore.Backup.Path}' --backup-key-file='{keyFile}'", restore.Flags);
+
+        static DirectoryObjectStore Open(string path) => new(path, BackgroundExecutor.Threads, TimeProvider.System);
+    }
+
     [Theory]
     [InlineData("/bases/")]
     [InlineData("/log/")]
