@@ -2,7 +2,7 @@ using Kv.Gateway.Config;
 
 namespace Kv.Gateway.Commands;
 
-/// <summary>The command line of a client command. As in etcdctl, a connection flag may also be a variable: <c>--cacert</c> is ETCDCTL_CACERT.</summary>
+/// <summary>The flags and operands of a command. As in etcdctl, a connection flag may also be a variable: <c>--cacert</c> is ETCDCTL_CACERT.</summary>
 /// <remarks>A wrong command line causes a <see cref="FormatException"/> whose message says why.</remarks>
 internal sealed class CommandArguments
 {
@@ -31,9 +31,7 @@ internal sealed class CommandArguments
 
     /// <summary>Whether the arguments ask for the usage.</summary>
     public static bool AsksForHelp(IReadOnlyList<string> arguments) =>
-        arguments.TakeWhile(static argument => argument != "--").Any(IsHelpFlag);
-
-    public static bool IsHelpFlag(string argument) => argument is "--help" or "-help" or "-h";
+        arguments.TakeWhile(static argument => argument != "--").Any(static argument => argument is "--help" or "-help" or "-h");
 
     /// <summary>Formats the error for a wrong command line.</summary>
     public static string UsageError(string command, FormatException wrong) => $"{Terminal.Printable(wrong.Message)}\nSee 'kvactors {command} --help'.";
@@ -41,6 +39,14 @@ internal sealed class CommandArguments
     /// <summary>Reads the arguments after the command's name.</summary>
     /// <param name="flags">The command's own flags that take a value.</param>
     /// <param name="switches">Its flags that need none.</param>
+    public static CommandArguments Parse(IReadOnlyList<string> arguments, string[] flags, string[] switches)
+    {
+        var line = new CommandArguments();
+        line.Add(arguments, [.. flags, .. switches], switches);
+        return line;
+    }
+
+    /// <summary>Reads the arguments of a command that calls a cluster, and so also has the connection flags.</summary>
     public static CommandArguments Parse(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> environment, string[] flags, string[] switches)
     {
         var line = new CommandArguments();
@@ -58,6 +64,15 @@ internal sealed class CommandArguments
 
     /// <summary>Returns all values of a flag that may be repeated.</summary>
     public IEnumerable<string> All(string name) => _flags.Where(flag => flag.Name == name).Select(static flag => flag.Value);
+
+    /// <summary>Returns the value of a flag that must be neither repeated nor empty; null if it was not given.</summary>
+    public string? Once(string name) => All(name).ToList() switch
+    {
+        [] => null,
+        [""] => throw new FormatException($"--{name} needs a value"),
+        [var value] => value,
+        _ => throw new FormatException($"--{name} is given twice"),
+    };
 
     public bool IsOn(string name) =>
         this[name] is { } text && (FlagText.Bool(text) ?? throw new FormatException($"--{name} must be true or false, not \"{text}\""));

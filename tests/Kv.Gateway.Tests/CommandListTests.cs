@@ -59,10 +59,12 @@ public sealed class CommandListTests
     [InlineData("undo -- --help", "--to is missing")]
     [InlineData("undo --all --to 5 --limit 1001", "--limit must be a number up to 1000")]
     [InlineData("import-zookeeper --nope", "unknown flag: --nope\nSee 'kvactors import-zookeeper --help'.")]
-    [InlineData("backups", "name one location: a directory, or s3://BUCKET/PREFIX\nUsage: kvactors backups ")]
+    [InlineData("backups", "name one location: a directory, or s3://BUCKET/PREFIX\nSee 'kvactors backups --help'.")]
     [InlineData("backups here --export --verify", "--export needs a value\n")]
     [InlineData("backups here --export a --export=b", "--export is given twice\n")]
-    [InlineData("backups here --verify=yes", "--verify is true or false\n")]
+    [InlineData("backups here --verify=yes", "--verify must be true or false, not \"yes\"\n")]
+    [InlineData("backups here --backup-key-file=", "--backup-key-file needs a value\n")]
+    [InlineData("backups here --endpoints=a:1", "unknown flag: --endpoints\n")]
     [InlineData("backups here --verify --export=a", "--export verifies the objects")]
     public async Task A_wrong_command_line_exits_with_2(string commandLine, string error)
     {

@@ -34,44 +34,12 @@ internal sealed record BackupsArguments(string Location, bool Verifies, string E
     /// <exception cref="FormatException">They are wrong; the message says why.</exception>
     public static BackupsArguments Parse(IReadOnlyList<string> arguments, long now)
     {
-        var locations = new List<string>();
-        var flags = new Dictionary<string, string>(StringComparer.Ordinal);
-        var verifies = false;
-        for (var i = 0; i < arguments.Count; i++)
-        {
-            switch (arguments[i] is ['-', ..] ? arguments[i].TrimStart('-').Split('=', 2) : null)
-            {
-                case null:
-                    locations.Add(arguments[i]);
-                    break;
-                case ["verify", .. var given]:
-                    verifies = given switch
-                    {
-                        [] or ["true"] => true,
-                        ["false"] => false,
-                        _ => throw new FormatException("--verify is true or false"),
-                    };
-                    break;
-                case [("export" or "restore-to" or "backup-key-file") and var name, .. var given]:
-                    var value = given is [var text] ? text : TakeNextValue(arguments, ref i);
-                    if (value.Length == 0)
-                    {
-                        throw new FormatException($"--{name} needs a value");
-                    }
-
-                    if (!flags.TryAdd(name, value))
-                    {
-                        throw new FormatException($"--{name} is given twice");
-                    }
-
-                    break;
-                case var unknown:
-                    throw new FormatException($"unknown flag: --{unknown[0]}");
-            }
-        }
-
-        var point = flags.TryGetValue("restore-to", out var to) ? RestorePoint.Parse(to, now) : RestorePoint.Latest;
-        if (locations is not [[_, ..] location])
+        var line = CommandArguments.Parse(arguments, ["export", "restore-to", "backup-key-file"], ["verify"]);
+        var verifies = line.IsOn("verify");
+        var export = line.Once("export");
+        var keyFile = line.Once("backup-key-file");
+        var point = line.Once("restore-to") is { } to ? RestorePoint.Parse(to, now) : RestorePoint.Latest;
+        if (line.Operands is not [[_, ..] location])
         {
             throw new FormatException("name one location: a directory, or s3://BUCKET/PREFIX");
         }
@@ -81,19 +49,11 @@ internal sealed record BackupsArguments(string Location, bool Verifies, string E
             throw new FormatException($"--restore-to is {point}, which is in the future. A time without a zone is in UTC");
         }
 
-        if (verifies && flags.ContainsKey("export"))
+        if (verifies && export is not null)
         {
             throw new FormatException("--export verifies the objects that it reads: leave --verify out");
         }
 
-        return new BackupsArguments(location, verifies, flags.GetValueOrDefault("export", ""), point, flags.GetValueOrDefault("backup-key-file", ""));
-    }
-
-    /// <summary>Advances to the next argument and returns it; empty if there is none, or it is a flag.</summary>
-    private static string TakeNextValue(IReadOnlyList<string> arguments, ref int index)
-    {
-        index++;
-        var isValue = index < arguments.Count && arguments[index] is not ['-', ..];
-        return isValue ? arguments[index] : "";
+        return new BackupsArguments(location, verifies, export ?? "", point, keyFile ?? "");
     }
 }

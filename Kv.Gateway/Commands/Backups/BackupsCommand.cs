@@ -15,10 +15,7 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
 
     public static CommandDefinition Definition { get; } = new(
         "backups", "Lists and verifies backups, and exports a state of a continuous backup as a snapshot.", BackupsArguments.Usage,
-        static (arguments, context) => new BackupsCommand(PhysicalDisk.Instance, context).RunAsync(arguments))
-    {
-        AsksForHelp = static arguments => arguments.Any(CommandArguments.IsHelpFlag),        // "--" does not end its flags
-    };
+        static (arguments, context) => new BackupsCommand(PhysicalDisk.Instance, context).RunAsync(arguments));
 
     private RestoreReporter Reporter => new(context.Clock, Report, Report);
 
@@ -32,7 +29,7 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
         }
         catch (FormatException wrong)
         {
-            context.Error.WriteLine($"{BackupsText.Printable(wrong.Message)}\n{BackupsArguments.Usage}");
+            context.Error.WriteLine(CommandArguments.UsageError(Definition.Name, wrong));
             return WrongUsage;
         }
 
