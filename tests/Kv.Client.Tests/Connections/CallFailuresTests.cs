@@ -14,6 +14,10 @@ public sealed class CallFailuresTests
     [InlineData(StatusCode.Unavailable, "etcdserver: rpc not supported for learner", CallFailure.NotSent)]
     [InlineData(StatusCode.Unknown, "raft proposal dropped", CallFailure.NotSent)]
     [InlineData(StatusCode.Unavailable, "etcdserver: leader changed", CallFailure.Lost)]
+    [InlineData(StatusCode.Unknown, "raft: stopped", CallFailure.Lost)]
+    [InlineData(StatusCode.Unknown, "context canceled", CallFailure.Lost)]
+    [InlineData(StatusCode.Unknown, "context deadline exceeded", CallFailure.Lost)]
+    [InlineData(StatusCode.Unknown, "etcdserver: unknown method", CallFailure.Refused)]
     [InlineData(StatusCode.DeadlineExceeded, "", CallFailure.Lost)]
     public void The_servers_answer_determines_whether_a_call_may_be_retried(StatusCode code, string text, object expected) =>
         Assert.Equal(expected, CallFailures.Classify(new RpcException(new Status(code, text))));
