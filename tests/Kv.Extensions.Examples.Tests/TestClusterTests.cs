@@ -66,6 +66,20 @@ public sealed class TestClusterTests
         Assert.Equal(_handledOn.Order(), _handledOn);
     }
 
+    /// <summary>An evicted node may learn that from Akka's gossip before it learns it from the store.</summary>
+    [Fact]
+    public async Task A_node_that_akka_downs_ends_like_an_evicted_node()
+    {
+        await using var cluster = await StartAsync(nodes: 1, downAfter: TimeSpan.FromMinutes(5));
+        var node = cluster.Nodes[0];
+        var shutdown = CoordinatedShutdown.Get(node.System);
+
+        await DownAsync(node);
+        await node.WaitForExitAsync();
+
+        Assert.Equal(1, shutdown.ShutdownReason.ExitCode);
+    }
+
     [Fact]
     public async Task A_paused_node_handles_nothing_loses_its_lease_and_resumes()
     {

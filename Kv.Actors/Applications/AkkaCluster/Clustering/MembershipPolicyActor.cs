@@ -16,6 +16,8 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
     /// <summary>A dedicated thread, so that no other actor delays the renewal of the lease.</summary>
     public const string Dispatcher = "kv.judge-dispatcher";
 
+    private const string Downed = "another node has downed it";
+
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Time after which an attempt to join is repeated, through another node if there is one.</summary>
@@ -70,6 +72,14 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
     protected override void PostStop()
     {
         Context.System.EventStream.Unsubscribe(Self);
+
+        // On a node that is downed, Akka.Cluster stops its actors, including this one, before it begins the shutdown.
+        var shutdown = CoordinatedShutdown.Get(Context.System).ShutdownReason;
+        if (_cluster.IsTerminated && shutdown is null or CoordinatedShutdown.ClusterDowningReason)
+        {
+            Leave(WithCause(Downed));
+        }
+
         base.PostStop();
     }
 
@@ -111,7 +121,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
         var shutdown = CoordinatedShutdown.Get(Context.System).ShutdownReason;
         if (shutdown is CoordinatedShutdown.ClusterDowningReason)
         {
-            Leave(WithCause("another node has downed it"));
+            Leave(WithCause(Downed));
             return;
         }
 
