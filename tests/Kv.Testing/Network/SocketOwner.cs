@@ -11,7 +11,9 @@ internal static class SocketOwner
     /// <summary>Returns the process that has a socket between the two ports; 0 if there is none.</summary>
     public static int Find(int fromPort, int toPort, IEnumerable<int> processes)
     {
-        if (Inode(fromPort, toPort) is not { } inode)
+        // A scan takes milliseconds. Members that reconnect all the time would cause hundreds at once, which starve all other tests.
+        var inode = SocketDiagnostics.IsSupported ? SocketDiagnostics.InodeOf(fromPort, toPort) : ScanForInode(fromPort, toPort);
+        if (inode == 0)
         {
             return 0;
         }
@@ -23,7 +25,7 @@ internal static class SocketOwner
     /// <summary>
     /// Lines of /proc/net/tcp: number, local address, remote address, state, queues, timer, retransmits, user, timeout, inode …; ports in hex.
     /// </summary>
-    private static string? Inode(int fromPort, int toPort)
+    private static ulong ScanForInode(int fromPort, int toPort)
     {
         var (from, to) = (Ending(fromPort), Ending(toPort));
         foreach (var table in (string[])["/proc/net/tcp", "/proc/net/tcp6"])
@@ -39,12 +41,12 @@ internal static class SocketOwner
                 if (fields.Length > 9 && fields[1].EndsWith(from, StringComparison.Ordinal)
                     && fields[2].EndsWith(to, StringComparison.Ordinal) && fields[9] != "0")
                 {
-                    return fields[9];
+                    return ulong.Parse(fields[9], CultureInfo.InvariantCulture);
                 }
             }
         }
 
-        return null;
+        return 0;
     }
 
     private static string Ending(int port) => ":" + port.ToString("X4", CultureInfo.InvariantCulture);
