@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Kv.Client;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -62,13 +63,21 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         }
         catch (Exception failed) when (failed is not OperationCanceledException)
         {
-            throw new InvalidOperationException($"{string.Join('\n', silences)}\n\n{deployment.Logs}", failed);
+            // The cause comes first, because the summary of a CI run has only the first lines of a message.
+            var place = failed.StackTrace?.Split('\n').FirstOrDefault(static frame => frame.Contains(".Pauses.", StringComparison.Ordinal));
+            throw new InvalidOperationException($"{failed.Message}\n{place}\n{string.Join('\n', silences)}\n\n{deployment.Logs}", failed);
         }
     }
 
     private static string InSeconds(IEnumerable<TimeSpan> times) => string.Join(", ", times.Select(static time => $"{time.TotalSeconds:0.0}"));
 
-    private static void AllRun(Deployment deployment) => Assert.All(deployment.Applications, static application => Assert.True(application.Runs));
+    private static void AllRun(Deployment deployment) => Assert.All(deployment.Applications, AssertRuns);
+
+    private static void AssertRuns(Application application)
+    {
+        var reasons = application.Log.Where(static line => Regex.IsMatch(line, "is lost|are stopped|CoordinatedShutdown|Unhandled"));
+        Assert.True(application.Runs, $"process {application.Id} has exited:\n{string.Join('\n', reasons)}");
+    }
 
     private static Task<string?> StatusAsync(Application application, string status) =>
         Eventually.ReturnsAsync(() => application.AskAsync(HttpMethod.Get, "/status"), answer => answer == status);
@@ -225,6 +234,7 @@ internal sealed class PauseScenario(ITestOutputHelper output)
     private async Task UpdateAsync(Deployment deployment, Customers customers, string released)
     {
         var old = deployment.Applications;
+        var expected = old.ToList();
         var updated = await ReplaceAsync(old[0], Application.Current, static application => application.TerminateAsync());
         updated = await ReplaceAsync(updated, Application.Current, async application =>
         {
@@ -242,7 +252,7 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         await Task.Delay(TimeSpan.FromSeconds(8));
         running[0].Continue();
         await customers.AllAnswerAsync(commands: 10);
-        Assert.All(running, static application => Assert.True(application.Runs));
+        running.ForEach(AssertRuns);
         foreach (var application in running)
         {
             await ReplaceAsync(application, released, static application => application.KillAsync());
@@ -256,15 +266,20 @@ internal sealed class PauseScenario(ITestOutputHelper output)
             application.Pause();
             await deployment.FormedAsync();
             application.Continue();
-            Assert.Equal(1, await application.Ended.WaitAsync(PatientTestKit.Patience));
+
+            // Release 0.1.0 keeps Akka.Hosting's exit code if it learns of its removal from gossip.
+            int[] exitCodes = old.Contains(application) ? [1, 255] : [1];
+            Assert.Contains(await application.Ended.WaitAsync(PatientTestKit.Patience), exitCodes);
         }
 
         async Task<Application> ReplaceAsync(Application application, string program, Func<Application, Task> end)
         {
             await end(application);
             var next = deployment.Start(program, application.Arguments);
+            expected[expected.IndexOf(application)] = next;
             await deployment.FormedAsync();
             await customers.AllAnswerAsync();
+            expected.ForEach(AssertRuns);
             return next;
         }
     }
