@@ -64,6 +64,7 @@ public sealed class KvCoordinationLease : Lease
             return false;
         }
 
+        lease.LoseWith(_key, entry => entry.LeaseId == lease.Id);
         lease.Lost.Register(() =>
         {
             _log.Warning("Lease {0} is lost", _key);

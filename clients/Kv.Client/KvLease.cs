@@ -1,6 +1,7 @@
 using System.Globalization;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Client.Connections;
+using Kv.Client.Watching;
 
 namespace Kv.Client;
 
@@ -35,6 +36,7 @@ public sealed class KvLease : IAsyncDisposable
     private readonly TimeSpan _interval;
     private readonly Task _renewing;
     private long _renewed;
+    private volatile string? _lossReason;
 
     /// <summary>A lease without a server, for tests.</summary>
     internal KvLease(long id, TimeSpan ttl, CancellationToken lost)
@@ -122,10 +124,32 @@ public sealed class KvLease : IAsyncDisposable
         return new KvLease(connection, granted.ID, TimeSpan.FromSeconds(granted.TTL), sent, renewals);
     }
 
+    /// <summary>Reports the loss of this lease when a key is gone, such as that of a lock which an operator has freed.</summary>
+    /// <param name="key">A key that was written with this lease.</param>
+    /// <param name="isOwn">Whether a version of the key still belongs to the holder.</param>
+    internal void LoseWith(KvBytes key, Func<KvEntry, bool> isOwn)
+    {
+        if (_connection is not null)
+        {
+            _ = LoseWithAsync(_connection, key, isOwn);
+        }
+    }
+
+    private async Task LoseWithAsync(KvConnection connection, KvBytes key, Func<KvEntry, bool> isOwn)
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(_lost.Token, _disposed.Token, connection.Closed);
+        await OwnedKey.WaitUntilGoneAsync(connection, key, isOwn, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!end.IsCancellationRequested && !connection.Closed.IsCancellationRequested)
+        {
+            _lossReason = "its key was deleted or taken over";
+            await _lost.CancelAsync().ConfigureAwait(false);
+        }
+    }
+
     private async Task RenewAsync(KvConnection connection)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(_lost.Token, _disposed.Token, connection.Closed);
-        var (renewal, reason) = (new LeaseRenewal(connection, Id, _counted), "");
+        var renewal = new LeaseRenewal(connection, Id, _counted);
         while (true)
         {
             var wait = _interval - connection.Clock.GetElapsedTime(_renewed);
@@ -137,7 +161,7 @@ public sealed class KvLease : IAsyncDisposable
 
             if (seconds <= 0)
             {
-                reason = "it expired or was revoked on the server";
+                _lossReason = "it expired or was revoked on the server";
                 await _lost.CancelAsync().ConfigureAwait(false);
                 break;
             }
@@ -148,7 +172,7 @@ public sealed class KvLease : IAsyncDisposable
         if (_lost.IsCancellationRequested && !_disposed.IsCancellationRequested)
         {
             Telemetry.LostLeases.Add(1);
-            connection.Log.LeaseLost(Id, reason.Length > 0 ? reason : $"not renewed for {connection.Clock.GetElapsedTime(_renewed).TotalSeconds:0.0} s");
+            connection.Log.LeaseLost(Id, _lossReason ?? $"not renewed for {connection.Clock.GetElapsedTime(_renewed).TotalSeconds:0.0} s");
         }
     }
 

@@ -38,6 +38,7 @@ public sealed class KvLockHandle : IDistributedSynchronizationHandle
     public bool IsHeld => _lease.IsHeld;
 
     /// <summary>Cancelled when the lock is about to be lost, before another process can acquire it.</summary>
+    /// <remarks>If someone deletes the key or revokes its lease, the next holder may start a moment before this is cancelled.</remarks>
     public CancellationToken HandleLostToken => _lease.Lost;
 
     /// <inheritdoc/>

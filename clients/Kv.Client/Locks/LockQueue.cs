@@ -24,7 +24,8 @@ internal readonly record struct LockQueueRule(string Folder, string WaitsFor, in
     public KvRange? Blocker(string prefix, IEnumerable<KvEntry> queue, long mine)
     {
         var waitsFor = KvRange.Prefix(prefix + WaitsFor);
-        var ahead = queue.TakeWhile(entry => entry.CreateRevision < mine).Where(entry => waitsFor.Contains(entry.Key)).ToList();
+        var older = queue.TakeWhile(entry => entry.CreateRevision < mine);
+        var ahead = older.Where(entry => waitsFor.Contains(entry.Key) && LockKeys.BelongsTo(prefix, entry.Key)).ToList();
         if (ahead.Count < Places)
         {
             return null;
@@ -85,12 +86,13 @@ internal sealed class LockQueue(KvClient client, string name, TimeSpan ttl)
     /// <summary>Waits with one lease; null when its key is gone.</summary>
     private async Task<KvLockHandle?> EnterAsync(LockQueueRule rule, KvBytes value, KvLease lease, CancellationToken asking, CancellationToken waiting)
     {
-        KvBytes key = $"{_prefix}{rule.Folder}{lease.Id:x}";
+        KvBytes key = LockKeys.Create(_prefix, rule.Folder, lease.Id);
         var queue = await client.CreateAsync(_prefix, key, value, lease, asking).ConfigureAwait(false);
         while (queue.FirstOrDefault(entry => entry.Key == key) is { } mine)
         {
             if (rule.Blocker(_prefix, queue, mine.CreateRevision) is not { } blocker)
             {
+                lease.LoseWith(key, entry => entry.CreateRevision == mine.CreateRevision);
                 return new KvLockHandle(lease, key, mine.CreateRevision);
             }
 

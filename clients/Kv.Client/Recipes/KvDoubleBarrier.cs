@@ -27,12 +27,12 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
         // Watch for arrivals from before the join. If its response is lost and it is retried, the others may have entered and finished in between.
         var before = await ReadAsync(cancellationToken).ConfigureAwait(false);
         var (inside, members) = await JoinAsync(id, cancellationToken).ConfigureAwait(false);
-        if (AreAll([.. members.Select(static member => member.Key)]))
+        if (AreAll([.. members.Where(_group.IsMember).Select(static member => member.Key)]))
         {
             return inside;
         }
 
-        var (there, seen) = (before.Select(static member => member.Key).ToHashSet(), before.Revision);
+        var (there, seen) = (before.Where(_group.IsMember).Select(static member => member.Key).ToHashSet(), before.Revision);
         try
         {
             while (true)
@@ -72,7 +72,7 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
         while (true)
         {
             var left = await client.ListAsync(_keys, new KvReadOptions { KeysOnly = true }, cancellationToken).ConfigureAwait(false);
-            if (left.Count == 0)
+            if (!left.Any(_group.IsMember))
             {
                 return;
             }
@@ -128,9 +128,13 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
             {
                 there.Remove(change.Key);
             }
-            else if (there.Add(change.Key) && AreAll(there))
+            else if (_group.IsMember(change.Entry))
             {
-                return true;
+                var isNew = there.Add(change.Key);
+                if (isNew && AreAll(there))
+                {
+                    return true;
+                }
             }
         }
 

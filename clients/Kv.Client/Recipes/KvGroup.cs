@@ -26,8 +26,11 @@ public sealed class KvGroup(KvClient client, string name, TimeSpan? ttl = null)
         (await EnterAsync("", value, cancellationToken).ConfigureAwait(false)).Membership;
 
     /// <summary>Reads the members, the oldest first. <see cref="KvEntry.CreateRevision"/> is a number that is higher for each new member.</summary>
-    public async Task<IReadOnlyList<KvEntry>> ListAsync(CancellationToken cancellationToken = default) =>
-        await client.ListAsync(KvRange.Prefix(_folder), _oldestFirst, cancellationToken).ConfigureAwait(false);
+    public async Task<IReadOnlyList<KvEntry>> ListAsync(CancellationToken cancellationToken = default)
+    {
+        var entries = await client.ListAsync(KvRange.Prefix(_folder), _oldestFirst, cancellationToken).ConfigureAwait(false);
+        return [.. entries.Where(IsMember)];
+    }
 
     /// <summary>Returns the members, the oldest first, now and after each change.</summary>
     public async IAsyncEnumerable<IReadOnlyList<KvEntry>> WatchAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -41,20 +44,33 @@ public sealed class KvGroup(KvClient client, string name, TimeSpan? ttl = null)
                 members.Clear();
             }
 
+            var hasChanged = batch.IsReset;
             foreach (var change in batch)
             {
-                if (change.Kind == KvEventKind.Put)
+                if (change.Kind == KvEventKind.Put && IsMember(change.Entry))
                 {
                     members[change.Key] = change.Entry;
+                    hasChanged = true;
                 }
                 else
                 {
-                    members.Remove(change.Key);
+                    hasChanged |= members.Remove(change.Key);
                 }
             }
 
-            yield return [.. members.Values.OrderBy(static member => member.CreateRevision)];
+            if (hasChanged)
+            {
+                yield return [.. members.Values.OrderBy(static member => member.CreateRevision)];
+            }
         }
+    }
+
+    /// <summary>Whether a key under the prefix is a member, and not one of a group <c>NAME/OTHER</c>. The keys of other tools may contain slashes.</summary>
+    internal bool IsMember(KvEntry entry)
+    {
+        var rest = entry.Key.ToString()[_folder.Length..];
+        var isNamedAfterLease = entry.LeaseId != 0 && rest.EndsWith($"{entry.LeaseId:x}", StringComparison.Ordinal);
+        return !isNamedAfterLease || !rest.Contains('/', StringComparison.Ordinal);
     }
 
     /// <summary>Joins the group, and reads all members' keys in the same transaction.</summary>
@@ -69,7 +85,9 @@ public sealed class KvGroup(KvClient client, string name, TimeSpan? ttl = null)
             {
                 KvBytes key = $"{_folder}{begin}{lease.Id:x}";
                 var members = await client.CreateAsync(_folder, key, value, lease, cancellationToken).ConfigureAwait(false);
-                return (new KvMembership(lease, key, members.First(member => member.Key == key).CreateRevision), members);
+                var created = members.First(member => member.Key == key).CreateRevision;
+                lease.LoseWith(key, entry => entry.CreateRevision == created);
+                return (new KvMembership(lease, key, created), members);
             }
             catch (KvLeaseNotFoundException)
             {

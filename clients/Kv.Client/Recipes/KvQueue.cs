@@ -56,19 +56,39 @@ public sealed class KvQueue(KvClient client, string name)
     {
         while (true)
         {
-            var first = await client.ListAsync(_items, _first, cancellationToken).ConfigureAwait(false);
-            if (first.Count == 0)
+            var (first, revision) = await FindFirstAsync(cancellationToken).ConfigureAwait(false);
+            if (first is null)
             {
-                return (null, first.Revision);
+                return (null, revision);
             }
 
             // This must not be cancelled, or the item would be lost.
-            var taking = client.Transaction().If(KvCondition.Exists(first[0].Key))
-                .Then(KvOperation.Delete(first[0].Key)).CommitOnceAsync(CancellationToken.None);
+            var taking = client.Transaction().If(KvCondition.Exists(first.Key))
+                .Then(KvOperation.Delete(first.Key)).CommitOnceAsync(CancellationToken.None);
             if ((await taking.ConfigureAwait(false)).Succeeded)
             {
-                return (first[0].Value, first.Revision);
+                return (first.Value, revision);
             }
         }
+    }
+
+    /// <summary>Finds the first item, and the revision at which the search began. The keys of a queue <c>NAME/OTHER</c> have more segments.</summary>
+    private async Task<(KvEntry? First, long Revision)> FindFirstAsync(CancellationToken cancellationToken)
+    {
+        var found = await client.ListAsync(_items, _first, cancellationToken).ConfigureAwait(false);
+        var revision = found.Revision;
+        while (found is [var first])
+        {
+            if (first.Key.Span[_items.Start.Length..].Count((byte)'/') <= 1)
+            {
+                return (first, revision);
+            }
+
+            KvBytes otherFolder = first.Key.Memory[..(first.Key.Span.LastIndexOf((byte)'/') + 1)];
+            var rest = KvRange.Between(KvRange.Prefix(otherFolder).End, _items.End);
+            found = await client.ListAsync(rest, _first, cancellationToken).ConfigureAwait(false);
+        }
+
+        return (null, revision);
     }
 }

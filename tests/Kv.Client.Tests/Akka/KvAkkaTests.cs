@@ -43,6 +43,25 @@ public sealed class KvAkkaTests(SharedServers servers)
     }
 
     [Theory, EachServer]
+    public async Task An_owner_is_notified_when_its_key_is_taken_over_or_deleted(ServerKind kind)
+    {
+        using var host = await StartAsync(kind);
+        using var restarted = await StartAsync(kind);
+        var first = LeaseOf(host);
+        var second = LeaseOf(restarted);
+        Assert.True(await first.Acquire());
+        Assert.True(await second.Acquire());
+        await Eventually.HoldsAsync(() => !first.CheckLease());
+
+        await using var kv = await servers.ConnectAsync(kind);
+        await kv.DeleteAsync("akka/leases/freed");
+        await Eventually.HoldsAsync(() => !second.CheckLease());
+
+        static Lease LeaseOf(IHost host) =>
+            LeaseProvider.Get(host.Services.GetRequiredService<ActorSystem>()).GetLease("freed", KvHostingExtensions.LeasePath, "owner");
+    }
+
+    [Theory, EachServer]
     public async Task Registered_services_are_found(ServerKind kind)
     {
         using var host = await StartAsync(kind);
