@@ -15,6 +15,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
     private readonly Lock _turn = new();
     private readonly CancellationTokenSource _disposed = new();
     private readonly KvRange _range = KvRange.Prefix(source.Prefix);
+    private readonly StoredSettings _stored = new(source.Prefix, source.Logger);
     private KvClient? _client;
     private KvClientOptions _options = source.Client;
     private CancellationTokenSource _round = new();
@@ -93,7 +94,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         {
             var client = Connect();
             var read = Task.Run(() => client.ListAsync(_range)).GetAwaiter().GetResult();
-            Data = Apply([], read.Select(static entry => new KvEvent(KvEventKind.Put, entry, entry.ModRevision)));
+            Data = _stored.Apply(read.Select(static entry => new KvEvent(KvEventKind.Put, entry, entry.ModRevision)), isReset: true, Data);
             options = new KvWatchOptions { FromRevision = read.Revision + 1 };
         }
         catch (KvException) when (source.Optional)
@@ -185,7 +186,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
                             return;                              // another cluster's settings have replaced these
                         }
 
-                        Data = Apply(batch.IsReset ? [] : Data, batch);
+                        Data = _stored.Apply(batch, batch.IsReset, Data);
                     }
 
                     Tell();
@@ -217,25 +218,4 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
             source.Logger?.SettingsRefused(failure, source.Prefix);
         }
     }
-
-    /// <summary>Returns the settings after some changes as a new dictionary, so that readers can keep using the old one.</summary>
-    private Dictionary<string, string?> Apply(IEnumerable<KeyValuePair<string, string?>> before, IEnumerable<KvEvent> changes)
-    {
-        var settings = new Dictionary<string, string?>(before, StringComparer.OrdinalIgnoreCase);
-        foreach (var change in changes)
-        {
-            if (change.Kind == KvEventKind.Put)
-            {
-                settings[Name(change.Key)] = change.Value.ToString();
-            }
-            else
-            {
-                settings.Remove(Name(change.Key));
-            }
-        }
-
-        return settings;
-    }
-
-    private string Name(KvBytes key) => key.ToString()[source.Prefix.Length..].Replace("/", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal);
 }

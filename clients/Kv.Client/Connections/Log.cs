@@ -60,4 +60,7 @@ internal static partial class Log
 
     [LoggerMessage(24, LogLevel.Warning, "The call timeout is {Timeout}. In configuration, a plain number means days: write 00:00:05 for 5 s")]
     public static partial void LongTimeout(this ILogger log, TimeSpan timeout);
+
+    [LoggerMessage(25, LogLevel.Warning, "The setting {Setting} is not valid JSON, and is read as one string: {Reason}")]
+    public static partial void InvalidJson(this ILogger log, string setting, string reason);
 }

@@ -60,6 +60,50 @@ public sealed class KvConfigurationTests(SharedServers servers)
         }
     }
 
+    [Fact]
+    public async Task A_running_program_has_the_settings_of_a_restarted_one()
+    {
+        await using var kv = await servers.ConnectAsync(ServerKind.KvActors);
+        using var running = await ReadAsync("same/");
+        string[] keys = ["Db/Host", "db/host", "Db:Host", "Db", "DB"];
+        var random = new Random(1);
+        for (var step = 0; step < 40; step++)
+        {
+            var key = "same/" + keys[random.Next(keys.Length)];
+            var change = random.Next(2) == 0 ? KvOperation.Delete(key) : KvOperation.Put(key, $$"""{"Host":{{step}}}""");
+            await kv.Transaction().Then(change, KvOperation.Put("same/Step", $"{step}")).CommitAsync();
+            await Eventually.HoldsAsync(() => running["Step"] == $"{step}");
+            using var restarted = await ReadAsync("same/");
+            Assert.Equal(restarted["Db:Host"], running["Db:Host"]);
+        }
+    }
+
+    [Theory]
+    [InlineData("plain", """{"Port":5,"Name":"json","Hosts":["a","b"]}""")]
+    [InlineData("edited", "\uFEFF// the database\r\n{\r\n\t\"port\": 5,\r\n\t\"Hosts\": [\"a\", \"b\",],\r\n} // end")]
+    public async Task A_json_value_binds_to_options_and_a_single_key_overrides_it(string prefix, string json)
+    {
+        await using var kv = await servers.ConnectAsync(ServerKind.KvActors);
+        await kv.PutAsync($"{prefix}/db", json);
+        await kv.PutAsync($"{prefix}/Db/Name", "key");
+        await kv.PutAsync($"{prefix}/Ports", "[1, 2]");
+        await kv.PutAsync($"{prefix}/Format", "{0} items");
+        await kv.PutAsync($"{prefix}/", """{"Top":"level"}""");
+        using var settings = await ReadAsync($"{prefix}/");
+
+        Assert.Equivalent(new Database { Port = 5, Name = "key", Hosts = ["a", "b"] }, settings.GetSection("Db").Get<Database>(), strict: true);
+        Assert.Equal([1, 2], settings.GetSection("Ports").Get<int[]>()!);
+        Assert.Equal(json, settings["Db"]);
+        Assert.Equal("{0} items", settings["Format"]);
+        Assert.Equal("level", settings["Top"]);
+    }
+
+    private async Task<ConfigurationRoot> ReadAsync(string prefix)
+    {
+        var url = await servers.UrlAsync(ServerKind.KvActors);
+        return (ConfigurationRoot)new ConfigurationBuilder().AddKv(prefix, source => source.Client.Endpoints = [url]).Build();
+    }
+
     /// <summary>Waits for the change token to report that a setting has a value.</summary>
     private static async Task ChangeAsync(IConfiguration settings, string name, string? value)
     {
@@ -72,5 +116,14 @@ public sealed class KvConfigurationTests(SharedServers servers)
             }
         });
         await changed.Task.WaitAsync(TimeSpan.FromMinutes(1));
+    }
+
+    private sealed class Database
+    {
+        public int Port { get; set; }
+
+        public string Name { get; set; } = "";
+
+        public List<string> Hosts { get; set; } = [];
     }
 }
