@@ -124,12 +124,13 @@ public static class KvHostingExtensions
     public static AkkaConfigurationBuilder WithKvLease(this AkkaConfigurationBuilder builder, params string[] endpoints) =>
         Add(builder, $$"""{{LeasePath}} { lease-class = "{{typeof(KvCoordinationLease).AssemblyQualifiedName}}", {{Hocon(endpoints)}} }""");
 
-    /// <summary>Lets <c>Akka.Discovery</c> find services that are registered in the cluster.</summary>
+    /// <summary>Lets <c>Akka.Discovery</c> find services that are registered in the cluster, and registers this node for Cluster Bootstrap.</summary>
     /// <example><code>
     /// builder.Services.AddAkka("shop", akka => akka.WithKvDiscovery("http://localhost:2379"));
     /// </code></example>
     public static AkkaConfigurationBuilder WithKvDiscovery(this AkkaConfigurationBuilder builder, params string[] endpoints) =>
-        Add(builder, $$"""akka.discovery { method = kv, kv { class = "{{typeof(KvServiceDiscovery).AssemblyQualifiedName}}", {{Hocon(endpoints)}} } }""");
+        Add(builder, $$"""akka.discovery { method = kv, kv { class = "{{typeof(KvServiceDiscovery).AssemblyQualifiedName}}", {{Hocon(endpoints)}} } }""")
+            .AddStartup(static (system, _) => { global::Akka.Discovery.Discovery.Get(system).LoadServiceDiscovery("kv"); });
 
     private static string Hocon(IEnumerable<string> endpoints) => $"endpoints = [{string.Join(", ", endpoints.Select(static endpoint => $"\"{endpoint}\""))}]";
 

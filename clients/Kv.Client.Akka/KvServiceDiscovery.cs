@@ -2,12 +2,13 @@ using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Discovery;
+using Kv.Client.Recipes;
 
 namespace Kv.Client.Akka;
 
 /// <summary>
 /// Akka service discovery for services that are registered in the cluster, as <c>AddKvRegistration</c> of Kv.Client does: keys
-/// <c>services/NAME/…</c>, each with an address.
+/// <c>services/NAME/…</c>, each with an address. If a name has no such keys, it finds the Akka nodes, which register themselves.
 /// </summary>
 /// <remarks><code>
 /// akka.discovery {
@@ -25,16 +26,46 @@ public sealed class KvServiceDiscovery : ServiceDiscovery
     private readonly string _prefix;
 
     /// <summary>Called by Akka.</summary>
-    public KvServiceDiscovery(ExtendedActorSystem system, Config config) =>
-        (_client, _prefix) = (KvClients.Get(system, config), config.GetString("prefix", "services/"));
+    public KvServiceDiscovery(ExtendedActorSystem system, Config config)
+    {
+        ArgumentNullException.ThrowIfNull(config);
+        _client = KvClients.Get(system, config);
+        _prefix = config.GetString("prefix", "services/");
+        if (config.GetBoolean("register", true))
+        {
+            SystemTask.Start(system, "kv-discovery", new NodeRegistration(system, _client, NodePrefix).RunAsync);
+        }
+    }
+
+    /// <summary>Nodes are kept apart from the services, whose callers would otherwise send requests to the ports of Akka.</summary>
+    private string NodePrefix => $"akka/discovery/{_prefix}";
 
     /// <inheritdoc/>
     public override async Task<Resolved> Lookup(Lookup lookup, TimeSpan resolveTimeout)
     {
         ArgumentNullException.ThrowIfNull(lookup);
         using var timeout = new CancellationTokenSource(resolveTimeout);
-        var instances = await _client.ListAsync(KvRange.Prefix($"{_prefix}{lookup.ServiceName}/"), cancellationToken: timeout.Token).ConfigureAwait(false);
-        return new Resolved(lookup.ServiceName, instances.Select(static instance => Parse(instance.Value.ToString())).OfType<ResolvedTarget>().ToList());
+        var instances = await new KvGroup(_client, _prefix + lookup.ServiceName).ListAsync(timeout.Token).ConfigureAwait(false);
+        if (instances.Count == 0)
+        {
+            instances = await ListNodesAsync(lookup.ServiceName, timeout.Token).ConfigureAwait(false);
+        }
+
+        // After a crash and a restart, an address is listed twice until the old lease ends.
+        var addresses = instances.Select(static instance => instance.Value.ToString()).Distinct();
+        return new Resolved(lookup.ServiceName, addresses.Select(Parse).OfType<ResolvedTarget>().ToList());
+    }
+
+    private async Task<IReadOnlyList<KvEntry>> ListNodesAsync(string service, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await new KvGroup(_client, NodePrefix + service).ListAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvAccessDeniedException)
+        {
+            return [];                                         // a user who only looks up services needs no other permission
+        }
     }
 
     /// <summary>Reads <c>host:port</c> or a URL; null when it is neither.</summary>
