@@ -120,6 +120,7 @@ internal sealed class EventWriter
     {
         var (began, hasTags) = (_store.Clock.GetTimestamp(), events.Any(static one => one.Record.Tags.Count > 0));
         var mayExist = hasTags;
+        var wasResent = false;
         for (var pause = RetryingEventStore.FirstPause; ; pause = RetryingEventStore.PauseAfter(pause))
         {
             try
@@ -132,7 +133,8 @@ internal sealed class EventWriter
                         $"Event {events[0].SequenceNr} of {owner.Id} was not stored: the stored history already ends at {known.Highest}.");
                 }
 
-                var (revision, isMade, last) = await SendAsync(owner, known, events, note, mayExist).ConfigureAwait(false);
+                var section = hasTags ? await SectionAsync().ConfigureAwait(false) : 0;
+                var (revision, isMade, last) = await SendAsync(owner, known, events, note, mayExist, section).ConfigureAwait(false);
                 mayExist = true;
                 if (isMade)
                 {
@@ -143,6 +145,14 @@ internal sealed class EventWriter
                     }
 
                     return;
+                }
+
+                // A new section fails every write in flight, so these are resent without reading why. Any other cause fails them again.
+                var hasNewSection = hasTags && Volatile.Read(ref _section) > section;
+                if (hasNewSection && !wasResent)
+                {
+                    wasResent = true;
+                    continue;
                 }
 
                 if (await IsStoredAsync(owner, known, events).ConfigureAwait(false))
@@ -190,7 +200,7 @@ internal sealed class EventWriter
     /// <summary>Sends one attempt. <paramref name="mayExist"/> adds the condition that the first event is missing.</summary>
     /// <returns>The outcome, and the value of the last event.</returns>
     private async Task<(long Revision, bool IsApplied, ReadOnlyMemory<byte> Last)> SendAsync(
-        EventOwner owner, KnownHistory known, IReadOnlyList<NewEvent> events, (byte[] Key, ReadOnlyMemory<byte> Value)? note, bool mayExist)
+        EventOwner owner, KnownHistory known, IReadOnlyList<NewEvent> events, (byte[] Key, ReadOnlyMemory<byte> Value)? note, bool mayExist, long section)
     {
         var (write, isWriter, last) = (Fence.Guard(owner, known), known.HasWriter(owner.Claim), ReadOnlyMemory<byte>.Empty);
         if (!isWriter)
@@ -202,7 +212,7 @@ internal sealed class EventWriter
             write.Conditions.Add((EventKeys.Numbered(owner.Events, events[0].SequenceNr), 0));
         }
 
-        var (section, places) = (0L, (List<byte[]>?)null);
+        List<byte[]>? places = null;
         foreach (var (number, record) in events)
         {
             var key = EventKeys.Numbered(owner.Events, number);
@@ -216,7 +226,6 @@ internal sealed class EventWriter
             if (places is null)
             {
                 places = [];
-                section = await SectionAsync().ConfigureAwait(false);
                 write.Conditions.Add((_keys.Section, section));
             }
 
