@@ -13,7 +13,8 @@ public partial class ReferenceConfTests
     [GeneratedRegex(@"^(?<indent>\s*)(?<key>[a-z][\w.\-]*)\s*(?:=\s*(?<value>.+)|(?<open>\{))\s*$")]
     private static partial Regex Line { get; }
 
-    [GeneratedRegex(@"""(?<key>kv\.[a-z0-9][a-z0-9.\-]*)""")]
+    /// <summary>Matches a setting's key in a string. The name of a .NET metric looks the same.</summary>
+    [GeneratedRegex(@"(?<!\.Create(?:Histogram|Counter)(?:<\w+>)?\(\s*)""(?<key>kv\.[a-z0-9][a-z0-9.\-]*)""")]
     private static partial Regex KeyLiteral { get; }
 
     [GeneratedRegex(@"\bconfig\.(?:Get\w+|HasPath)\(\s*""(?<key>[a-z][a-z0-9.\-]*)""")]

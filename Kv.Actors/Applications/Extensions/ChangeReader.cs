@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 
@@ -8,6 +9,9 @@ internal static class ChangeReader
 {
     /// <summary>Number of changes after which a call stops at the next revision boundary, so that other work can run.</summary>
     private const int MaxScan = 20_000;
+
+    private static readonly Histogram<long> _lag = new Meter("Kv.Member").CreateHistogram<long>(
+        "kv.member.watch.lag", "{revision}", "Revisions by which a subscription, stream or live query in a member is behind when it reads a change.");
 
     /// <summary>Finds the first revision from <paramref name="next"/> on that changed the range.</summary>
     /// <param name="next">The first revision wanted; may be later than the state's.</param>
@@ -31,6 +35,7 @@ internal static class ChangeReader
             if (range.Contains(history[index].Key))
             {
                 var revision = history[index].ModRevision;
+                _lag.Record(root.CurrentRevision - revision);
                 return (new KvChanges(revision, Collect(root, range, index, revision)), revision + 1);
             }
         }

@@ -33,6 +33,9 @@ internal static class Telemetry
     public static readonly Counter<long> LostLeases = _meter.CreateCounter<long>(
         "kv.client.leases.lost", description: "Leases that were lost although the client was keeping them alive.");
 
+    /// <summary>The meter, for instruments that belong to another class.</summary>
+    public static Meter Meter => _meter;
+
     /// <summary>Whether there is a listener.</summary>
     public static bool IsOn => _source.HasListeners() || _duration.Enabled;
 

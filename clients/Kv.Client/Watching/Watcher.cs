@@ -43,10 +43,11 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
     /// <inheritdoc cref="RunAsync" path="/exception"/>
     public async IAsyncEnumerable<KvEventBatch> FollowAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        using var lag = new WatchLag(connection.Clock);
         while (true)
         {
             using var stream = await OpenAsync(cancellationToken).ConfigureAwait(false);
-            while (await NextAsync(stream, cancellationToken).ConfigureAwait(false) is { } response)
+            while (await NextAsync(stream, lag, cancellationToken).ConfigureAwait(false) is { } response)
             {
                 var before = _position.Next;
                 var step = _position.Take(response);
@@ -109,12 +110,18 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
     }
 
     /// <summary>Waits for the next response; null when the stream broke and another should be opened.</summary>
-    private async ValueTask<WatchResponse?> NextAsync(KvStream<WatchResponse> stream, CancellationToken cancellationToken)
+    private async ValueTask<WatchResponse?> NextAsync(KvStream<WatchResponse> stream, WatchLag lag, CancellationToken cancellationToken)
     {
         string reason;
         try
         {
-            if (await stream.ReadAsync().ConfigureAwait(false) is { } response)
+            var reading = stream.ReadAsync();
+            if (!reading.IsCompleted && _broke is null)
+            {
+                lag.CatchUp();
+            }
+
+            if (await reading.ConfigureAwait(false) is { } response)
             {
                 connection.Answered(stream);
                 Resume();
@@ -132,6 +139,10 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
             }
 
             reason = failure.Status.Detail;
+        }
+        finally
+        {
+            lag.FallBehind();
         }
 
         await BreakAsync(reason, cancellationToken).ConfigureAwait(false);

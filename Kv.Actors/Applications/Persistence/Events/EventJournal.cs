@@ -79,16 +79,27 @@ internal abstract class EventJournal : PromptJournal
         throw new NotSupportedException("Writes are handled by StoreAsync and never reach this method.");
 
     /// <inheritdoc/>
-    protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
-        _writer.DeleteAsync(persistenceId, toSequenceNr, _asking.Value is { Known: not null } owner ? owner : null, cancellationToken);
+    protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
+    {
+        var owner = _asking.Value is { Known: not null } recovered ? recovered : null;
+        return JournalTelemetry.MeasureAsync(
+            "delete", persistenceId, _store.Clock, () => _writer.DeleteAsync(persistenceId, toSequenceNr, owner, cancellationToken));
+    }
 
     /// <inheritdoc/>
-    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        _writer.RecoverAsync(_asking.Value ?? new EventOwner(persistenceId, _keys, ""), cancellationToken);
+    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    {
+        var owner = _asking.Value ?? new EventOwner(persistenceId, _keys, "");
+        return JournalTelemetry.MeasureAsync("recover", persistenceId, _store.Clock, () => _writer.RecoverAsync(owner, cancellationToken));
+    }
 
     /// <inheritdoc/>
-    public override async Task ReplayMessagesAsync(
-        IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max, Action<IPersistentRepresentation> recoveryCallback)
+    public override Task ReplayMessagesAsync(
+        IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max, Action<IPersistentRepresentation> recoveryCallback) =>
+        JournalTelemetry.MeasureAsync(
+            "replay", persistenceId, _store.Clock, () => ReplayAsync(persistenceId, fromSequenceNr, toSequenceNr, max, recoveryCallback));
+
+    private async Task ReplayAsync(string persistenceId, long fromSequenceNr, long toSequenceNr, long max, Action<IPersistentRepresentation> recoveryCallback)
     {
         if (max <= 0)
         {
@@ -149,6 +160,7 @@ internal abstract class EventJournal : PromptJournal
 #pragma warning restore CA1031
             {
                 rejected[i] = e;
+                JournalTelemetry.Rejected(e);
             }
         }
 
@@ -222,7 +234,9 @@ internal abstract class EventJournal : PromptJournal
     {
         try
         {
-            await _writer.WriteAsync(owner, together).ConfigureAwait(false);
+            var write = (Writer: _writer, Owner: owner, Events: together);
+            await JournalTelemetry.MeasureAsync("write", owner.Id, _store.Clock, write, static write => write.Writer.WriteAsync(write.Owner, write.Events))
+                .ConfigureAwait(false);
         }
         catch (EventStoreException refused) when (refused.Failure is EventStoreFailure.TooLarge or EventStoreFailure.Full)
         {

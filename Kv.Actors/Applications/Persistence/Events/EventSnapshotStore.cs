@@ -67,17 +67,12 @@ internal abstract class EventSnapshotStore : SnapshotStore
     }
 
     /// <inheritdoc/>
-    protected override async Task<SelectedSnapshot> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        await _records.LoadAsync(persistenceId, criteria.MinSequenceNr, criteria.MaxSequenceNr, Within(criteria), cancellationToken).ConfigureAwait(false)
-            is var (number, record)
-            ? new SelectedSnapshot(new SnapshotMetadata(persistenceId, number, new DateTime(record.Timestamp, DateTimeKind.Utc)), _payloads.Read(record))
-            : null!;
+    protected override Task<SelectedSnapshot> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
+        JournalTelemetry.MeasureAsync("load_snapshot", persistenceId, _store.Clock, () => ReadAsync(persistenceId, criteria, cancellationToken));
 
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken) =>
-        _records.SaveAsync(
-            metadata.PersistenceId, metadata.SequenceNr, _payloads.Write(snapshot, "", "", metadata.Timestamp.Ticks), Guid.NewGuid().ToString("N"),
-            _asking.Value);
+        JournalTelemetry.MeasureAsync("save_snapshot", metadata.PersistenceId, _store.Clock, () => WriteAsync(metadata, snapshot));
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _records.DeleteAsync(
@@ -90,4 +85,18 @@ internal abstract class EventSnapshotStore : SnapshotStore
 
     private static Predicate<EventRecord> Within(SnapshotSelectionCriteria criteria) =>
         record => record.Timestamp <= criteria.MaxTimeStamp.Ticks && (criteria.MinTimestamp is not { } least || record.Timestamp >= least.Ticks);
+
+    private async Task<SelectedSnapshot> ReadAsync(string id, SnapshotSelectionCriteria criteria, CancellationToken cancel)
+    {
+        var found = await _records.LoadAsync(id, criteria.MinSequenceNr, criteria.MaxSequenceNr, Within(criteria), cancel).ConfigureAwait(false);
+        return found is var (number, record)
+            ? new SelectedSnapshot(new SnapshotMetadata(id, number, new DateTime(record.Timestamp, DateTimeKind.Utc)), _payloads.Read(record))
+            : null!;
+    }
+
+    private Task WriteAsync(SnapshotMetadata metadata, object snapshot)
+    {
+        var record = _payloads.Write(snapshot, "", "", metadata.Timestamp.Ticks);
+        return _records.SaveAsync(metadata.PersistenceId, metadata.SequenceNr, record, Guid.NewGuid().ToString("N"), _asking.Value);
+    }
 }
