@@ -196,6 +196,14 @@ beside.SetAction((parsed, _) =>
         .RunAsync(
             ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!), parsed.GetValue(side)!));
 
+var eventRate = new Option<int>("--rate") { Description = "Events a second.", DefaultValueFactory = static _ => 10_000 };
+var projection = new Command("projection", "Measures how many events a projection handles a second in a cluster of three, live and in a rebuild.")
+{
+    seconds, gateway, dataRoot, entities, eventRate,
+};
+projection.SetAction((parsed, _) => new ProjectionSpeed(TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(entities), parsed.GetValue(eventRate))
+    .RunAsync(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!)));
+
 var count = new Option<int>("--events") { Description = "Number of events.", DefaultValueFactory = static _ => 1_000_000 };
 var footprint = new Command("event-footprint", "Measures the memory and the files of a member that holds many events.") { gateway, dataRoot, count };
 footprint.SetAction((parsed, _) => new EventFootprint(parsed.GetValue(count))
@@ -243,6 +251,7 @@ return await new RootCommand($"Load generator for anything that speaks the etcd 
     consul,
     catalog,
     events,
+    projection,
     footprint,
     fill,
     workloads,

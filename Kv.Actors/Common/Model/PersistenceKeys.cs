@@ -10,6 +10,7 @@ namespace Kv.Actors.Model;
 ///  akka/snapshot-parts/PID/0000000000000017/ID/N      part of a large snapshot   event quota plus an eighth
 ///  akka/persistence-ids/PID, akka/writers/PID         one per persistent actor   store quota
 ///  akka/imports/PID                                   one per imported actor     store quota
+///  akka/projections/NAME/…, akka/read-models/NAME/…   a projection               store quota
 /// </code>
 /// This file is also compiled into the client's assembly.
 /// </remarks>
@@ -41,6 +42,12 @@ internal static class PersistenceKeys
 
     /// <summary>The key whose revision numbers the sections of the tag index.</summary>
     public const string Section = "akka/tag-section/";
+
+    /// <summary>The offsets, owners and failures of projections.</summary>
+    public const string Projections = "akka/projections/";
+
+    /// <summary>The keys that the handlers of projections write.</summary>
+    public const string ReadModels = "akka/read-models/";
 
     /// <summary>Returns the account that a key's bytes belong to.</summary>
     public static SpaceAccount AccountOf(ReadOnlySpan<byte> key)

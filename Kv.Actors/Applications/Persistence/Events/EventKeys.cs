@@ -74,6 +74,12 @@ internal sealed class EventKeys
     /// <summary>The key that records how far a persistence id was imported from another journal.</summary>
     public byte[] Import(string id) => Bytes($"{PersistenceKeys.Imports}{_application}{Escape(id)}");
 
+    /// <summary>The prefix of a projection's own state.</summary>
+    public byte[] ProjectionOf(string name) => Bytes($"{PersistenceKeys.Projections}{_application}{Escape(name)}/");
+
+    /// <summary>The prefix of a projection's read model.</summary>
+    public byte[] ReadModelOf(string name) => Bytes($"{PersistenceKeys.ReadModels}{_application}{Escape(name)}/");
+
     /// <summary>The prefix of the snapshots of a persistence id.</summary>
     public byte[] SnapshotsOf(string id) => Bytes($"{PersistenceKeys.Snapshots}{_application}{Escape(id)}/");
 

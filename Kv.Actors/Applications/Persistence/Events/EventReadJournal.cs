@@ -35,6 +35,9 @@ internal sealed class EventReadJournal
         _adapters = new(() => Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal));
     }
 
+    /// <summary>The keys of the application whose events are read.</summary>
+    public EventKeys Keys => _keys;
+
     /// <inheritdoc/>
     public Source<string, NotUsed> PersistenceIds() => Read(() => Reader(isLive: true).IdsAsync(isLive: true, CancellationToken.None));
 
@@ -99,7 +102,8 @@ internal sealed class EventReadJournal
     private static Source<TOut, NotUsed> Read<T, TOut>(Func<IAsyncEnumerable<T>> read, Func<T, IEnumerable<TOut>> select) =>
         Source.From(read).SelectMany(select).Buffer(Ahead, OverflowStrategy.Backpressure);
 
-    private IEnumerable<EventEnvelope> Adapt(StoredEvent one)
+    /// <summary>Deserializes an event and applies its adapter, which may return any number of events.</summary>
+    public IEnumerable<EventEnvelope> Adapt(StoredEvent one)
     {
         var payload = _payloads.Read(one.Record);
         string[] tags = [.. one.Record.Tags];

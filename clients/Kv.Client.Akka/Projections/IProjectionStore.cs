@@ -1,0 +1,35 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Kv.Actors.Events;
+
+namespace Kv.Client.Akka;
+
+/// <summary>The store as a projection uses it: through a client, or inside a member.</summary>
+internal interface IProjectionStore
+{
+    IEventStore Events { get; }
+
+    /// <summary>Creates a lease that is renewed until it is disposed.</summary>
+    Task<IProjectionLease> GrantAsync(TimeSpan ttl, CancellationToken cancel);
+}
+
+/// <summary>The lease of the process that runs a projection.</summary>
+internal interface IProjectionLease : IAsyncDisposable
+{
+    /// <summary>Cancelled before the lease can end.</summary>
+    CancellationToken Lost { get; }
+
+    /// <summary>Whether it is still held. After a pause of the process, this may be false before <see cref="Lost"/> is cancelled.</summary>
+    bool IsHeld { get; }
+
+    /// <summary>Creates a key with this lease, unless it exists.</summary>
+    Task<bool> TryCreateAsync(byte[] key, byte[] value, CancellationToken cancel);
+}
+
+/// <summary>Supplies the store for a read journal that has no client.</summary>
+/// <param name="open">Takes the read journal's settings. Returns null if they belong to another journal.</param>
+internal sealed class ProjectionStoreSetup(Func<ExtendedActorSystem, Config, IProjectionStore?> open) : Setup
+{
+    public IProjectionStore? Open(ExtendedActorSystem system, Config readJournal) => open(system, readJournal);
+}

@@ -1,0 +1,118 @@
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Kv.Actors.Events;
+
+namespace Kv.Client.Akka;
+
+/// <summary>Reads and resets a projection, on any node that has registered it. Thread-safe.</summary>
+/// <remarks>Calls are retried for 30 s while the store does not answer. They throw <see cref="IOException"/> after that, or if it refuses them.</remarks>
+/// <example><code>
+/// var sales = KvProjection.Get(system, "sales");
+/// await sales.ResetAsync();
+/// await sales.WaitUntilCurrentAsync(TimeSpan.FromMinutes(1));
+/// Console.WriteLine(await sales.GetAsync("tea"));
+/// await foreach (var (item, count) in sales.ListAsync())
+/// {
+///     Console.WriteLine($"{item}: {count}");
+/// }
+/// </code></example>
+public sealed class KvProjection
+{
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(25);
+
+    private readonly ProjectionDefinition _projection;
+
+    internal KvProjection(ProjectionDefinition projection, ProjectionCandidate candidate)
+    {
+        _projection = projection;
+        Candidate = candidate;
+    }
+
+    internal ProjectionCandidate Candidate { get; }
+
+    /// <summary>Returns a projection that was registered with <c>WithKvProjection</c>.</summary>
+    /// <exception cref="ArgumentException">There is none with this name.</exception>
+    public static KvProjection Get(ActorSystem system, string name)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        var registry = system.Settings.Setup.Get<ProjectionRegistry>().GetOrElse(new ProjectionRegistry());
+        return registry.Get((ExtendedActorSystem)system, name);
+    }
+
+    /// <summary>Reads a key of the read model; null if it does not exist.</summary>
+    public async Task<KvBytes?> GetAsync(KvBytes key, CancellationToken cancellationToken = default)
+    {
+        var (found, _) = await CallAsync(_projection.Patient.GetAsync([[.. _projection.Keys.Model, .. key.Span]], cancellationToken)).ConfigureAwait(false);
+        return found[0] is { } entry ? new KvBytes(entry.Value) : default(KvBytes?);
+    }
+
+    /// <summary>Reads the keys of the read model that have a prefix, in order. They are read in pages, so later keys may reflect later events.</summary>
+    public async IAsyncEnumerable<KeyValuePair<KvBytes, KvBytes>> ListAsync(
+        KvBytes prefix = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var model = _projection.Keys.Model;
+        byte[] from = [.. model, .. prefix.Span];
+        var query = new EventStoreQuery(from, KvRange.Prefix(from).End.Span.ToArray());
+        var pages = _projection.Patient.PagesAsync(query, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        await using (pages.ConfigureAwait(false))
+        {
+            while (await CallAsync(pages.MoveNextAsync().AsTask()).ConfigureAwait(false))
+            {
+                foreach (var entry in pages.Current.Page)
+                {
+                    yield return new(entry.Key[model.Length..], entry.Value);
+                }
+            }
+        }
+    }
+
+    /// <summary>Deletes the offset and the read model in the store. The projection then handles all events again.</summary>
+    public Task ResetAsync(CancellationToken cancellationToken = default)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var keys = _projection.Keys;
+        var reset = new EventStoreWrite();
+        reset.Deletes.Add((keys.Offset, null));
+        reset.Deletes.Add((keys.Model, EventKeys.After(keys.Model)));
+        return CallAsync(_projection.Patient.CommitPatientlyAsync(reset, cancellationToken));
+    }
+
+    /// <summary>Waits until the projection has committed every event that was stored before this call.</summary>
+    /// <exception cref="TimeoutException">It has not. The message has its failure, if there is one.</exception>
+    /// <exception cref="InvalidDataException">Its stored offset cannot be used.</exception>
+    public async Task WaitUntilCurrentAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(timeout);
+        try
+        {
+            var last = await CallAsync(_projection.LastOffsetAsync(deadline.Token)).ConfigureAwait(false);
+            while (!await HasReachedAsync(last, deadline.Token).ConfigureAwait(false))
+            {
+                await Task.Delay(_pollInterval, deadline.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new TimeoutException($"After {timeout.TotalSeconds} s, the projection {_projection.Options.Name} {Candidate.Problem ?? "is still behind"}");
+        }
+    }
+
+    private static async Task<T> CallAsync<T>(Task<T> call)
+    {
+        try
+        {
+            return await call.ConfigureAwait(false);
+        }
+        catch (EventStoreException failure)
+        {
+            throw new IOException(failure.Message, failure.InnerException);
+        }
+    }
+
+    private async Task<bool> HasReachedAsync(long offset, CancellationToken cancel)
+    {
+        var (found, _) = await CallAsync(_projection.Patient.GetAsync([_projection.Keys.Offset], cancel)).ConfigureAwait(false);
+        return found[0] is { } stored && _projection.Keys.DecodeOffset(stored) >= offset;
+    }
+}

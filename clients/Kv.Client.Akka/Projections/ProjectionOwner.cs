@@ -1,0 +1,114 @@
+using System.Text;
+using Akka.Event;
+using Kv.Actors.Events;
+using Kv.Client.Hosting;
+
+namespace Kv.Client.Akka;
+
+/// <summary>Runs a projection while this process has its owner key: restarts failed runs with back-off, and publishes their failures.</summary>
+/// <param name="identity">This process's value of the owner key.</param>
+internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjectionLease lease, byte[] identity, ILoggingAdapter log) : IAsyncDisposable
+{
+    private static readonly TimeSpan _longestBackoff = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _pauseWhenFenced = TimeSpan.FromMilliseconds(100);
+
+    private readonly ProjectionProgress _progress = new(projection.Options.Name, projection.Store.Events.Clock);
+    private readonly CancellationTokenSource _ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost);
+    private volatile Attempt? _attempt;
+    private Task _running = Task.CompletedTask;
+
+    /// <inheritdoc cref="ProjectionProgress.Problem"/>
+    public string? Problem => _progress.Problem;
+
+    public void Start() => _running = Task.Run(RunAsync);
+
+    /// <summary>Compares the store with this process's state. An idle or failing run commits nothing, so it would not notice a change itself.</summary>
+    /// <returns>Whether this process still owns the projection.</returns>
+    public async Task<bool> CheckAsync(CancellationToken cancel)
+    {
+        var keys = projection.Keys;
+        var attempt = _attempt;
+        var expected = attempt?.Run.OffsetRevision;
+        var (found, _) = await projection.Store.Events.GetAsync([keys.Owner, keys.Offset, keys.Failure], cancel).ConfigureAwait(false);
+        if (!lease.IsHeld || found[0] is not { } owner || !owner.Value.Span.SequenceEqual(identity))
+        {
+            return false;
+        }
+
+        var hasNotCommitted = expected != ProjectionRun.Unknown && attempt?.Run.OffsetRevision == expected;
+        if (attempt is not null && hasNotCommitted && expected != (found[1]?.ModRevision ?? 0))
+        {
+            await attempt.Outdated.CancelAsync().ConfigureAwait(false);
+        }
+
+        await PublishAsync(found[2]?.Value ?? default).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Waits for the handler, and only then lets another process take over.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _ended.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _progress.Dispose();
+        _ended.Dispose();
+        await lease.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task RunAsync()
+    {
+        var backoff = new GrowingPause(_longestBackoff);
+        while (!_ended.IsCancellationRequested)
+        {
+            var attempt = _attempt = new Attempt(new ProjectionRun(projection, _progress, lease, identity), new CancellationTokenSource());
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token, attempt.Outdated.Token);
+            var pause = _pauseWhenFenced;
+            try
+            {
+                await attempt.Run.RunAsync(end.Token).ConfigureAwait(false);
+            }
+            catch (Exception ended) when (ended is ProjectionFencedException || end.IsCancellationRequested)
+            {
+                log.Debug("A run of the projection {0} has ended: {1}", projection.Options.Name, ended.Message);
+            }
+            catch (Exception failure)                          // catch all: the handler is the application's code
+            {
+                if (_progress.Problem is null)
+                {
+                    backoff.Reset();
+                }
+
+                pause = backoff.After(TimeSpan.Zero);
+                var problem = _progress.Failed(failure);
+                log.Error(failure, "The projection {0} {1} (retry in {2} s)", projection.Options.Name, problem, pause.TotalSeconds);
+            }
+
+            await Task.Delay(pause, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task PublishAsync(ReadOnlyMemory<byte> published)
+    {
+        var problem = Encoding.UTF8.GetBytes(Problem ?? "");
+        if (published.Span.SequenceEqual(problem))
+        {
+            return;
+        }
+
+        var write = new EventStoreWrite();
+        write.Values.Add((projection.Keys.Owner, identity));
+        if (problem.Length > 0)
+        {
+            write.Puts.Add((projection.Keys.Failure, problem));
+        }
+        else
+        {
+            write.Deletes.Add((projection.Keys.Failure, null));
+        }
+
+        await projection.Store.Events.CommitAsync([write]).ConfigureAwait(false);
+    }
+
+    /// <param name="Outdated">Ends the run, or the back-off after it, when another client has changed the offset.</param>
+    private sealed record Attempt(ProjectionRun Run, CancellationTokenSource Outdated);
+}

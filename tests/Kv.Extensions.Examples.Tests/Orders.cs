@@ -1,0 +1,40 @@
+using Akka;
+using Akka.Actor;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Kv.Client.Akka;
+using Kv.Testing;
+
+namespace Kv.Extensions.Examples.Tests;
+
+/// <summary>Persists a tagged event for each item of an order, in the store.</summary>
+internal sealed class Orders : ReceivePersistentActor
+{
+    public const string Tag = "order";
+
+    public Orders(string id)
+    {
+        PersistenceId = id;
+        JournalPluginId = KvHostingExtensions.JournalPath;
+        Command<string[]>(items =>
+        {
+            PersistAll(items.Select(static item => new Tagged(new Ordered(item), [Tag])), static _ => { });
+            DeferAsync(Done.Instance, done => Sender.Tell(done));
+        });
+    }
+
+    public override string PersistenceId { get; }
+
+    public override Recovery Recovery => Recovery.None;
+
+    /// <summary>Stores the events in one transaction.</summary>
+    public static async Task PersistAsync(ActorSystem system, string id, params string[] items)
+    {
+        var actor = system.ActorOf(Props.Create(() => new Orders(id)));
+        await actor.Ask<Done>(items, PatientTestKit.Patience);
+        system.Stop(actor);
+    }
+}
+
+/// <summary>The event of <see cref="Orders"/>.</summary>
+internal sealed record Ordered(string Item);
