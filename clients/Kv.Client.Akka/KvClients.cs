@@ -10,13 +10,8 @@ internal sealed class KvClients : IExtension
 {
     private readonly ConcurrentDictionary<string, Lazy<KvClient>> _clients = new(StringComparer.Ordinal);
 
-    private KvClients(ActorSystem system) => system.RegisterOnTermination(() =>
-    {
-        foreach (var client in _clients.Values)
-        {
-            client.Value.Dispose();
-        }
-    });
+    // RegisterOnTermination would use the task scheduler of a calling actor. The host would then never learn that the actor system has ended.
+    private KvClients(ActorSystem system) => _ = system.WhenTerminated.ContinueWith(_ => CloseAll(), TaskScheduler.Default);
 
     /// <summary>
     /// Returns the client that a section configures with <c>endpoints</c>, <c>user</c> and <c>password</c>. Without them, returns the application's own client
@@ -41,6 +36,14 @@ internal sealed class KvClients : IExtension
 
     private static KvClient? Registered(ExtendedActorSystem system) =>
         system.Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true, Value: var setup } ? setup.DependencyResolver.GetService<KvClient>() : null;
+
+    private void CloseAll()
+    {
+        foreach (var client in _clients.Values.Where(static client => client.IsValueCreated))
+        {
+            client.Value.Dispose();
+        }
+    }
 
     private sealed class Provider : ExtensionIdProvider<KvClients>
     {

@@ -80,7 +80,7 @@ internal sealed class NodeHost(KvTestNode node, KvTestClusterOptions options, Ur
                     .ConfigureAwait(false);
             }
 
-            await Stopped.WaitAsync(options.Timeout).ConfigureAwait(false);
+            await node.WaitForExitAsync().ConfigureAwait(false);
         }
         finally
         {
@@ -117,7 +117,8 @@ internal sealed class NodeHost(KvTestNode node, KvTestClusterOptions options, Ur
         var transport = akka.Setups.OfType<AkkaTransportSetup>().Single();
         var process = _process = (ClusterProcess)transport.Streams;
         akka.Setups.Remove(transport);
-        akka.AddSetup(new AkkaTransportSetup(new NodeStreams(process, network, node.Index), transport.MaxBytes));
+        akka.AddSetup(new AkkaTransportSetup(new NodeStreams(process, network, node.Index), transport.MaxBytes) { Prepare = transport.Prepare });
+        process.UsesRemotingSettings = false;
         process.Cluster.SetExitCode = static _ => { };
 
         // A refusal does not cross a partition.

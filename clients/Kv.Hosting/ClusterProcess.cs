@@ -1,5 +1,8 @@
 using System.Net;
+using System.Runtime.ExceptionServices;
+using Akka.Actor;
 using Akka.Configuration;
+using Akka.DependencyInjection;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
 using Kv.Client;
@@ -18,36 +21,37 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     private static readonly TimeSpan _connectTimeout = TimeSpan.FromSeconds(5);
 
     private readonly KvClusterOptions _options;
-    private readonly KvSettings _settings;
-    private readonly Uri _address;
-    private readonly PeerNetwork _network;
-    private readonly TrustedSenders _trusted;
+    private readonly Func<Config> _applicationConfig;
+    private readonly int _maxMessageBytes;
     private readonly NodeAddresses _nodes = new();
+    private NodeEndpoint _endpoint;
+    private PeerNetwork _network;
+    private TrustedSenders _trusted;
     private Func<Stream, CancellationToken, Task>? _serve;
     private ClientClusterStore? _store;
+    private KvClient? _client;
     private KvClient? _ownClient;
-    private IOException? _failure;
 
-    /// <summary>Reads the options; it neither listens nor connects yet.</summary>
+    /// <summary>A failure within the start of Akka.Remote, which would print pages of stack traces. <see cref="Start"/> reports it.</summary>
+    private Exception? _failure;
+
+    /// <summary>Checks the options and the certificates; it neither listens nor connects yet.</summary>
+    /// <param name="applicationConfig">Returns the application's HOCON, which is complete only when the actor system starts.</param>
     /// <exception cref="InvalidDataException">An option is invalid; the message names it.</exception>
-    public ClusterProcess(KvClusterOptions options)
+    public ClusterProcess(KvClusterOptions options, Func<Config> applicationConfig)
     {
         _options = options;
-        _address = Uri.TryCreate(options.Address, UriKind.Absolute, out var address) && address is { Scheme: "http" or "https", AbsolutePath: "/" }
-            ? address
-            : throw new InvalidDataException(
-                $"{nameof(KvClusterOptions)}.{nameof(KvClusterOptions.Address)} is \"{options.Address}\": it must be http://HOST:PORT or https://HOST:PORT");
-        _settings = KvSettings.Read(ConfigurationFactory.ParseString(HoconOverlay.Lists(
-                ("kv.peer.listen-urls", [ListenUrl()]), ("kv.peer.advertise-urls", [options.Address]), ("kv.akka.nodes", options.Nodes))
-            + Timeouts
-            + HoconOverlay.Text("kv.peer.tls.cert-file", options.CertificateFile)
-            + HoconOverlay.Text("kv.peer.tls.key-file", options.KeyFile)
-            + HoconOverlay.Text("kv.peer.tls.trusted-ca-file", options.CertificateAuthorityFile)).WithFallback(ReferenceConfig.Load()));
-        _trusted = new TrustedSenders(_settings.Akka.Nodes, _nodes.Has);
-        _network = new PeerNetwork(
-            _settings, new ListenSockets(ReusesPort: false, ReusesAddress: false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System);
-        Cluster = new EmbeddedCluster(this, _settings.MaxPeerMessageBytes, _settings.Akka.Timeouts);
+        _applicationConfig = applicationConfig;
+        _endpoint = NodeEndpoint.Resolve(options, new RemotingSettings(), static _ => IPAddress.Loopback);
+        var settings = ReadSettings();
+        _maxMessageBytes = settings.MaxPeerMessageBytes;
+        _trusted = new TrustedSenders(settings.Akka.Nodes, _nodes.Has);
+        _network = CreateNetwork(settings);
+        Cluster = new EmbeddedCluster(new AkkaTransportSetup(this, _maxMessageBytes) { Prepare = Prepare }, settings.Akka.Timeouts);
     }
+
+    /// <summary>Whether the addresses of <c>WithRemoting</c> apply. The nodes of a test share one machine, so there they do not.</summary>
+    public bool UsesRemotingSettings { get; set; } = true;
 
     /// <summary>The application's actor system in the cluster.</summary>
     public EmbeddedCluster Cluster { get; }
@@ -58,37 +62,52 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     public static string TimeoutsOf(KvClusterOptions options) => Setting("kv.akka.lease", options.Lease) + Setting("kv.akka.down-after", options.DownAfter);
 
     /// <summary>Connects to the store. The node joins the cluster once the store responds.</summary>
-    /// <param name="config">The actor system's configuration, for the times that the options do not set.</param>
-    /// <param name="client">The application's client; null creates a new one.</param>
-    /// <param name="logs">The host's loggers.</param>
     /// <exception cref="IOException">The address cannot be bound; the message names it.</exception>
-    public void Start(Config config, KvClient? client, ILoggerFactory logs)
+    /// <exception cref="InvalidOperationException">A setting cannot be honoured; the message names it.</exception>
+    public void Start(ActorSystem system)
     {
         if (_failure is not null)
         {
-            throw new StartException($"{_failure.Message} ({nameof(KvClusterOptions)}.{nameof(KvClusterOptions.Address)})", _failure);
+            ExceptionDispatchInfo.Throw(_failure);
         }
 
+        var config = system.Settings.Config;
         RefuseUnknownKeys(config);
-        Cluster.Policy.Timeouts = AkkaSettings.Read(ConfigurationFactory.ParseString(Timeouts).WithFallback(config), electionTimeout: TimeSpan.Zero).Timeouts;
-        client ??= _ownClient = new KvClient(new KvClientOptions { Endpoints = [.. _options.Endpoints] }, logs.CreateLogger<KvClient>());
-        _store = new ClientClusterStore(client, _nodes, Cluster.Policy, logs.CreateLogger("Kv.Hosting"));
+        var settings = AkkaSettings.Read(ConfigurationFactory.ParseString(Timeouts).WithFallback(config), electionTimeout: TimeSpan.Zero);
+        Cluster.Start(system, name: null);
+        Cluster.Policy.Timeouts = settings.Timeouts;
+        var hasDefaultNodes = _options.Nodes.SequenceEqual(new KvClusterOptions().Nodes);
+        if (hasDefaultNodes)
+        {
+            _trusted = new TrustedSenders(settings.Nodes, _nodes.Has);
+        }
+
+        _store = new ClientClusterStore(ClientOf(system), _nodes, Cluster.Policy, LoggersOf(system).CreateLogger("Kv.Hosting"));
     }
 
     /// <inheritdoc/>
     public async Task<Uri> ListenAsync(Func<Stream, CancellationToken, Task> serve)
     {
+        var advertised = _endpoint.Advertised;
+        if (_failure is not null)
+        {
+            return advertised;
+        }
+
         Volatile.Write(ref _serve, serve);
         try
         {
+            // The first network has only checked the certificates, before the address was known.
+            await _network.DisposeAsync().ConfigureAwait(false);
+            _network = CreateNetwork(ReadSettings());
             await _network.ListenAsync(this).ConfigureAwait(false);
         }
         catch (IOException failure)
         {
-            _failure = failure;                                // reported at the start; Akka.Remote would print pages of stack traces
+            _failure = new StartException($"{failure.Message} ({nameof(KvClusterOptions)}.{nameof(KvClusterOptions.Address)})", failure);
         }
 
-        return _address.Port == 0 ? new UriBuilder(_address) { Port = _network.Port }.Uri : _address;
+        return advertised.Port == 0 ? new UriBuilder(advertised) { Port = _network.Port }.Uri : advertised;
     }
 
     /// <inheritdoc/>
@@ -100,7 +119,7 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
         {
             return await _network.ConnectAsync(url, new PeerStreamHead(PeerStreamKind.Akka, default, default, default), deadline.Token).ConfigureAwait(false);
         }
-        catch (IOException refused) when (_address.Scheme == "https" && refused.InnerException?.GetBaseException() is HttpIOException)
+        catch (IOException refused) when (_endpoint.Listen.Scheme == "https" && refused.InnerException?.GetBaseException() is HttpIOException)
         {
             throw new IOException(
                 $"{url} ended the connection: "
@@ -157,8 +176,44 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     private static string Setting(string key, TimeSpan? time) =>
         time is { } set ? FormattableString.Invariant($"{key} = {(long)set.TotalMilliseconds}ms\n") : "";
 
-    /// <summary>The address to listen on. A host name becomes the wildcard address, because it may resolve to this machine only elsewhere.</summary>
-    private string ListenUrl() => _address.HostNameType == UriHostNameType.Dns && _address.Host != "localhost"
-        ? $"{_address.Scheme}://{IPAddress.Any}:{_address.Port}"
-        : _options.Address;
+    private static PeerNetwork CreateNetwork(KvSettings settings) =>
+        new(settings, new ListenSockets(ReusesPort: false, ReusesAddress: false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System);
+
+    private static T? ServiceOf<T>(ActorSystem system) => system.Settings.Setup.Get<DependencyResolverSetup>().Value.DependencyResolver.GetService<T>();
+
+    private static ILoggerFactory LoggersOf(ActorSystem system) => ServiceOf<ILoggerFactory>(system) ?? NullLoggerFactory.Instance;
+
+    private static string TextOf(Uri url) => $"{url.Scheme}://{url.Host}:{url.Port}";
+
+    private KvSettings ReadSettings()
+    {
+        var lists = HoconOverlay.Lists(
+            ("kv.peer.listen-urls", [TextOf(_endpoint.Listen)]), ("kv.peer.advertise-urls", [TextOf(_endpoint.Advertised)]), ("kv.akka.nodes", _options.Nodes));
+        var tls = HoconOverlay.Text("kv.peer.tls.cert-file", _options.CertificateFile)
+            + HoconOverlay.Text("kv.peer.tls.key-file", _options.KeyFile)
+            + HoconOverlay.Text("kv.peer.tls.trusted-ca-file", _options.CertificateAuthorityFile);
+        return KvSettings.Read(ConfigurationFactory.ParseString(lists + Timeouts + tls).WithFallback(ReferenceConfig.Load()));
+    }
+
+    /// <summary>Returns the application's client if the options name no endpoints, and otherwise one of its own.</summary>
+    private KvClient ClientOf(ActorSystem system)
+    {
+        _client ??= _options.Endpoints.Count == 0 ? ServiceOf<KvClient>(system) : null;
+        _client ??= _ownClient = new KvClient(new KvClientOptions { Endpoints = [.. _options.Endpoints] }, LoggersOf(system).CreateLogger<KvClient>());
+        return _client;
+    }
+
+    /// <summary>Chooses the node's address, which depends on the client's endpoints and on all of the application's settings.</summary>
+    private void Prepare(ActorSystem system)
+    {
+        try
+        {
+            var remoting = UsesRemotingSettings ? RemotingSettings.Read(_applicationConfig(), _maxMessageBytes) : new RemotingSettings();
+            _endpoint = NodeEndpoint.Resolve(_options, remoting, isWildcard => LocalAddress.Find(ClientOf(system).Connection.Endpoints, isWildcard));
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            _failure = failure is InvalidDataException ? new MisconfiguredException(failure.Message) : failure;
+        }
+    }
 }

@@ -15,10 +15,9 @@ using AkkaCluster = Akka.Cluster.Cluster;
 namespace Kv.Hosting;
 
 /// <summary>Makes an application's actor system a node of the Akka cluster whose membership the store decides.</summary>
-/// <param name="streams">The streams of its Akka.Remote.</param>
-/// <param name="maxBytes">Size limit of a message.</param>
+/// <param name="transport">The streams of its Akka.Remote.</param>
 /// <param name="timeouts">When this node is suspended and evicted.</param>
-internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes, NodeTimeouts timeouts)
+internal sealed partial class EmbeddedCluster(AkkaTransportSetup transport, NodeTimeouts timeouts)
 {
     /// <summary>Akka's defaults, in seconds, for the settings that delay a failover. <see cref="ReferenceConfig.ClusterDefaults"/> has shorter times.</summary>
     private static readonly (string Key, int Seconds)[] _slowDefaults =
@@ -27,6 +26,8 @@ internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes
         ("akka.cluster.sharding.coordinator-failure-backoff", 5), ("akka.cluster.sharding.shard-failure-backoff", 10),
         ("akka.cluster.sharding.entity-restart-backoff", 10),
     ];
+
+    private IHostApplicationLifetime? _lifetime;
 
     /// <summary>Receives the store, and reports why the node had to leave.</summary>
     public MembershipPolicyActorSetup Policy { get; init; } = new(timeouts, TimeProvider.System) { IsApplication = true };
@@ -49,14 +50,15 @@ internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes
         akka.AddHocon(ReferenceConfig.ClusterRequirements, HoconAddMode.Prepend)
             .AddHocon(ReferenceConfig.ClusterDefaults, HoconAddMode.Append)
             .AddHocon(ConfigurationFactory.ParseString("akka.coordinated-shutdown.phases.actor-system-terminate.timeout = 60s"), HoconAddMode.Append)
-            .AddSetup(new AkkaTransportSetup(streams, maxBytes))
+            .WithActorRefProvider(ProviderSelection.Cluster.Instance)                  // WithRemoting would select the remote provider
+            .AddSetup(transport)
             .AddSetup(Policy)
             .WithHealthCheck("kv-cluster", (system, _, _) => Task.FromResult(CheckHealth(system)));
     }
 
-    /// <summary>Checks that the application's configuration does not conflict with the store's control of the cluster.</summary>
+    /// <summary>Checks that the application's configuration does not conflict with the store's control of the cluster, and observes the node.</summary>
     /// <exception cref="InvalidOperationException">A setting conflicts; the message names it.</exception>
-    public void Check(ActorSystem system, string? name)
+    public void Start(ActorSystem system, string? name)
     {
         var settings = AkkaCluster.Get(system).Settings;
         if (settings.DowningProviderType != typeof(StoreDowning))
@@ -79,6 +81,8 @@ internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes
                 $"kv.akka.system is {name}, and this actor system is named {system.Name}: all systems of an Akka cluster have one name.");
         }
 
+        Policy.Observer = ClusterTelemetry.Start(system, Policy);
+
         // A node can only rejoin as a new process. A failure exit code makes the service manager restart it.
         _ = Policy.Left.Task.ContinueWith(
             _ => SetExitCode(1), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
@@ -86,7 +90,8 @@ internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes
         // The host and Akka log their own shutdown, so the reason is repeated after them.
         var services = DependencyResolver.For(system).Resolver;
         var log = services.GetService<ILoggerFactory>()?.CreateLogger("Kv.Hosting") ?? NullLogger.Instance;
-        services.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(() =>
+        _lifetime = services.GetService<IHostApplicationLifetime>();
+        _lifetime?.ApplicationStopped.Register(() =>
         {
             if (Policy.Left.Task.IsCompletedSuccessfully)
             {
@@ -96,27 +101,45 @@ internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes
         });
     }
 
-    /// <summary>Checks whether the node's actors run in the cluster. A state that ends without a restart is only degraded.</summary>
-    public HealthCheckResult CheckHealth(ActorSystem system) =>
-        Policy.Left.Task.IsCompletedSuccessfully ? HealthCheckResult.Unhealthy(Policy.Left.Task.Result)
-        : Policy.Obstacle is { } obstacle ? HealthCheckResult.Unhealthy($"this node cannot join the Akka cluster: {obstacle}")
-        : !Policy.Fence.IsOpen ? Waiting("this node's actors are suspended until it can renew its lease in the store")
-        : AkkaCluster.Get(system).SelfMember.Status switch
+    /// <summary>Checks whether the node's actors run in the cluster. A node that has not joined is unhealthy, so that it gets no requests.</summary>
+    public HealthCheckResult CheckHealth(ActorSystem system)
+    {
+        if (Policy.Left.Task.IsCompletedSuccessfully)
         {
+            return HealthCheckResult.Unhealthy(Policy.Left.Task.Result);
+        }
+
+        if (Policy.Obstacle is { } obstacle)
+        {
+            return HealthCheckResult.Unhealthy($"this node cannot join the Akka cluster: {obstacle}");
+        }
+
+        return AkkaCluster.Get(system).SelfMember.Status switch
+        {
+            MemberStatus.Joining or MemberStatus.Removed => HealthCheckResult.Unhealthy(WithRefusal("this node has not joined the Akka cluster yet")),
+            _ when !Policy.Fence.IsOpen =>
+                HealthCheckResult.Degraded(WithRefusal("this node's actors are suspended until it can renew its lease in the store")),
             MemberStatus.Up or MemberStatus.WeaklyUp => HealthCheckResult.Healthy(),
-            MemberStatus.Leaving or MemberStatus.Exiting or MemberStatus.Down => HealthCheckResult.Degraded("this node is leaving the Akka cluster"),
-            _ => Waiting("this node has not joined the Akka cluster yet"),
+            _ => HealthCheckResult.Degraded("this node is leaving the Akka cluster"),
         };
+    }
 
     /// <summary>Waits until the actor system has terminated, then notifies the other nodes.</summary>
     public async Task LeaveAsync(ActorSystem system)
     {
         await system.WhenTerminated.ConfigureAwait(false);
         await Policy.ReleaseAsync().ConfigureAwait(false);
+
+        // Akka.Hosting misses the termination if an asynchronous handler has called RegisterOnTermination. For these two reasons it sets the exit code
+        // first, which must not come after the host's stop.
+        var reason = CoordinatedShutdown.Get(system).ShutdownReason;
+        if (reason is not (CoordinatedShutdown.ClusterDowningReason or CoordinatedShutdown.ClusterLeavingReason))
+        {
+            _lifetime?.StopApplication();
+        }
     }
 
-    private HealthCheckResult Waiting(string state) =>
-        HealthCheckResult.Degraded(Policy.Refusal is { } refusal ? $"{state}; the store refuses its request: {refusal}" : state);
+    private string WithRefusal(string state) => Policy.Refusal is { } refusal ? $"{state}; the store refuses its request: {refusal}" : state;
 
     [LoggerMessage(1, LogLevel.Critical, "{Reason}")]
     private static partial void LogExit(ILogger log, string reason);

@@ -8,10 +8,12 @@ using Akka.Hosting;
 using Akka.Hosting.Logging;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Clustering;
+using Kv.Actors.Extensions;
 using Kv.Actors.Metrics;
 using Kv.Actors.Node;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
+using Kv.Client.Hosting;
 using Kv.Gateway;
 using Kv.Gateway.Config;
 using Kv.Gateway.Logging;
@@ -38,6 +40,7 @@ internal sealed class EmbeddedMember
     private readonly EmbeddedCluster? _cluster;
     private MappedGateway? _endpoints;
     private KvNode? _node;
+    private RunsOnLeaderGuard? _guard;
 
     private EmbeddedMember(ConfigResult.Run configured)
     {
@@ -45,8 +48,14 @@ internal sealed class EmbeddedMember
         _settings = KvSettings.Read(KvNode.ConfigFor(_options.HoconOverlay, _options.HoconText));
         if (_settings.Akka.IsCluster)
         {
-            _streams = new MemberAkkaStreams(_settings.AkkaAddress);
-            _cluster = new EmbeddedCluster(_streams, _settings.MaxPeerMessageBytes, _settings.Akka.Timeouts);
+            var advertised = new UriBuilder(_settings.AkkaAddress);
+            if (NodeEndpoint.IsWildcard(advertised.Host))
+            {
+                advertised.Host = PublishedAddress.FindOwn().ToString();
+            }
+
+            _streams = new MemberAkkaStreams(advertised.Uri);
+            _cluster = new EmbeddedCluster(new AkkaTransportSetup(_streams, _settings.MaxPeerMessageBytes), _settings.Akka.Timeouts);
         }
     }
 
@@ -103,8 +112,9 @@ internal sealed class EmbeddedMember
     }
 
     /// <summary>Starts the member, then its listeners. Both stop before the actor system.</summary>
+    /// <param name="application">The application's HOCON, without Akka's defaults.</param>
     /// <exception cref="InvalidOperationException">The cluster does not accept the member.</exception>
-    public async Task StartAsync(ActorSystem system)
+    public async Task StartAsync(ActorSystem system, Config application)
     {
         var services = DependencyResolver.For(system).Resolver;
         var logs = services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
@@ -119,7 +129,13 @@ internal sealed class EmbeddedMember
             log.AkkaClusterOff();
         }
 
-        _cluster?.Check(system, _settings.Akka.System == KvNode.SystemName ? null : _settings.Akka.System);
+        if (_cluster is not null)
+        {
+            RemotingSettings.Read(application, _settings.MaxPeerMessageBytes).RequireAdvertised(_settings.AkkaAddress);
+            _cluster.Start(system, _settings.Akka.System == KvNode.SystemName ? null : _settings.Akka.System);
+        }
+
+        _guard = RunsOnLeaderGuard.AddTo(system, isOnlyMember: () => _node?.PublishedState.Current.Members.Count == 1);
 
         // etcd's lines about each stage of the start and the stop would be noise in an application's log.
         var member = new MemberHost(new MemberSetup(_options, _handle, _metrics, new HostLoggers(logs), NullLogger.Instance)
@@ -168,11 +184,14 @@ internal sealed class EmbeddedMember
         """;
 
     /// <summary>Checks whether the member can serve requests.</summary>
-    public HealthCheckResult Check() =>
-        _node is not { } node ? HealthCheckResult.Unhealthy("the member has not started yet")
-        : node.Ended.IsCompletedSuccessfully ? HealthCheckResult.Unhealthy(node.Ended.Result.Reason)
-        : node.Status.Raft.HasLeader ? HealthCheckResult.Healthy()
-        : HealthCheckResult.Degraded("the member has no leader");
+    public HealthCheckResult Check() => _node switch
+    {
+        null => HealthCheckResult.Unhealthy("the member has not started yet"),
+        { Ended: { IsCompletedSuccessfully: true } ended } => HealthCheckResult.Unhealthy(ended.Result.Reason),
+        { Status.Raft.HasLeader: false } => HealthCheckResult.Degraded("the member has no leader"),
+        _ when _guard?.Refusal is { } refusal => HealthCheckResult.Degraded(refusal),
+        _ => HealthCheckResult.Healthy(),
+    };
 
     /// <summary>Finds a setting that only works in the service's own process.</summary>
     private static string? FindUnsupported(KvServerOptions options) =>

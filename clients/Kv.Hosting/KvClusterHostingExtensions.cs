@@ -1,12 +1,9 @@
 using Akka;
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.DependencyInjection;
 using Akka.Hosting;
-using Kv.Client;
+using Kv.Actors.Extensions;
 using Kv.Client.Akka;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Hosting;
 
@@ -46,25 +43,21 @@ public static class KvClusterHostingExtensions
             return TestClusterMarker.StandIn(akka, ClusterProcess.TimeoutsOf(options));
         }
 
-        var process = new ClusterProcess(options);
+        var process = new ClusterProcess(options, () => akka.Configuration.Value);
         PluginHocon.CheckAtStart(akka);
         process.Cluster.AddTo(akka);
         // The application may name other plug-ins.
         akka.AddHocon(ConfigurationFactory.ParseString(KvHostingExtensions.Plugins(options.Endpoints)), HoconAddMode.Append);
         return akka.StartActors(new ActorStarter((system, _) =>
         {
-            var services = DependencyResolver.For(system).Resolver;
             CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseActorSystemTerminate, "kv-cluster", async () =>
             {
                 await process.Cluster.LeaveAsync(system).ConfigureAwait(false);
                 await process.DisposeAsync().ConfigureAwait(false);
                 return Done.Instance;
             });
-            process.Cluster.Check(system, name: null);
-            process.Start(
-                system.Settings.Config,
-                options.Endpoints.Count == 0 ? services.GetService<KvClient>() : null,
-                services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance);
+            process.Start(system);
+            RunsOnLeaderGuard.AddTo(system, isOnlyMember: static () => false);
             return Task.CompletedTask;
         }));
     }

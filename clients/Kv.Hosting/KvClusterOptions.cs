@@ -5,7 +5,8 @@ namespace Kv.Hosting;
 /// builder.Services.AddAkka("kv", akka => akka.WithKvCluster(new KvClusterOptions
 /// {
 ///     Endpoints = ["https://10.0.0.1:2379", "https://10.0.0.2:2379"],
-///     Address = "https://10.0.0.7:4053",
+///     Address = "https://0.0.0.0:4053",
+///     PublicAddress = "https://10.0.0.7:14053",
 ///     CertificateFile = "node.crt",
 ///     KeyFile = "node.key",
 ///     CertificateAuthorityFile = "ca.crt",
@@ -19,8 +20,15 @@ public sealed record KvClusterOptions
     /// <summary>Client URLs of members. Empty uses the client that <c>AddKvClient()</c> has registered, or else <c>http://localhost:2379</c>.</summary>
     public IReadOnlyList<string> Endpoints { get; init; } = [];
 
-    /// <summary>The URL at which the other nodes reach this process: http or https like the members' peer URLs. Port 0 takes a free one.</summary>
-    public string Address { get; init; } = "http://127.0.0.1:0";
+    /// <summary>The URL on which this process listens for other nodes: http or https, the same on all nodes. Port 0 takes a free one.</summary>
+    /// <remarks>
+    /// Empty uses the settings of <c>WithRemoting</c>, or else a free port on the local address through which the store is reached. That address is also
+    /// advertised in place of a wildcard, such as <c>0.0.0.0</c>.
+    /// </remarks>
+    public string Address { get; init; } = "";
+
+    /// <summary>The URL at which the other nodes reach this process, if it differs from <see cref="Address"/>. Port 0 stands for the listening port.</summary>
+    public string PublicAddress { get; init; } = "";
 
     /// <summary>This process's certificate for https, PEM. It must meet the members' rules (<c>kv.peer.tls</c>).</summary>
     public string CertificateFile { get; init; } = "";

@@ -35,11 +35,12 @@ public static class KvNodeHostingExtensions
 
         PluginHocon.CheckAtStart(akka);
         member.AddTo(akka);
+        akka.AddSetup(new ProjectionStoreSetup(MemberProjectionStore.Open));
         return akka.AddHocon(member.Config, HoconAddMode.Prepend)
             .AddHocon(ReferenceConfig.EventPlugins, HoconAddMode.Append)              // the application may name other plug-ins
 
             // Actors start in the order in which they are added. Startup tasks run after all of them.
-            .StartActors(new ActorStarter((system, _) => member.StartAsync(system)))
+            .StartActors(new ActorStarter((system, _) => member.StartAsync(system, akka.Configuration.Value)))
             .WithHealthCheck("kv-node", (_, _, _) => Task.FromResult(member.Check()));
     }
 }

@@ -4,6 +4,7 @@ using Akka.Hosting.TestKit;
 using Akka.Persistence;
 using Kv.Actors.Extensions;
 using Kv.Actors.Node;
+using Kv.Client.Akka;
 using Kv.Hosting;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -55,8 +56,15 @@ public sealed class HostingTestKitTests() : TestKit(startupTimeout: PatientTestK
             CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
+    [Fact]
+    public async Task A_projection_of_all_events_runs_in_the_member()
+    {
+        await Orders.PersistAsync(Sys, "anna", "tea", "milk", "tea");
+        Assert.Equal("milk=1 tea=2", await ProjectionTests.SalesAsync(Sys));
+    }
+
     protected override void ConfigureAkka(AkkaConfigurationBuilder builder, IServiceProvider provider) =>
-        _member.AddTo(builder).WithActors((_, _) => _startedOn = Thread.CurrentThread.Name);
+        _member.AddTo(builder).WithActors((_, _) => _startedOn = Thread.CurrentThread.Name).WithKvProjection("sales", tag: null, ProjectionTests.CountAsync);
 }
 
 /// <summary>Tests <c>WithKvNode</c> beside the test journal of Akka.Persistence.TestKit.</summary>
@@ -80,10 +88,17 @@ public sealed class PersistenceTestKitTests() : PersistenceTestKit(startupTimeou
         Assert.True((await KvNode.Of(Sys).Context.CommitAsync(new KvTxn().Put("a", "1"))).Succeeded);
     }
 
+    [Fact]
+    public async Task A_projection_gets_the_events_of_an_actor_that_names_the_store_s_journal()
+    {
+        await Orders.PersistAsync(Sys, "anna", "tea");
+        Assert.Equal("tea=1", await ProjectionTests.SalesAsync(Sys));
+    }
+
     protected override void ConfigureAkka(AkkaConfigurationBuilder builder, IServiceProvider provider)
     {
         base.ConfigureAkka(builder, provider);
-        _member.AddTo(builder);
+        _member.AddTo(builder).WithKvProjection("sales", Orders.Tag, ProjectionTests.CountAsync);
     }
 
     private sealed class Writer : ReceivePersistentActor

@@ -99,6 +99,11 @@ public sealed class KvContext
     /// </code></example>
     public Source<KvUpdate, NotUsed> Changes(KeyRange range, long from = 0)
     {
+        if (RunsOnLeaderGuard.IsCallerRefused)
+        {
+            return Source.Empty<KvUpdate>();                   // the stream would outlive the actor
+        }
+
         var first = FirstOf(from);
         return Source.UnfoldAsync(first, next => ReadOnAsync(range, next, next > first)).Via(new FailureReport<KvUpdate>(_fail));
     }

@@ -4,6 +4,7 @@ namespace Kv.Actors.Extensions;
 /// <remarks>
 /// A disconnected leader notices this after an election timeout, and until then two instances may run. Writes that must not happen twice need a condition
 /// in their transaction, such as <see cref="KvTxn.IfUnchanged"/> on the key that holds the position.
+/// Name the class in <c>kv.extensions</c>. If an application starts it with <c>ActorOf</c>, it is refused, except in the only member of a store.
 /// </remarks>
 /// <example><code>
 /// [RunsOnLeader]

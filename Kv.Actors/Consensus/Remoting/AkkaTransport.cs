@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
@@ -11,11 +12,35 @@ namespace Kv.Actors.Remoting;
 /// <param name="maxBytes">Size limit of a message.</param>
 internal sealed class AkkaTransportSetup(IAkkaStreams streams, int maxBytes) : Setup
 {
+    private const int MaxFailures = 256;
+
+    private readonly ConcurrentDictionary<string, string> _failures = new(StringComparer.Ordinal);
+
+    /// <summary>Runs before the transport listens, when the actor system's settings are complete.</summary>
+    public Action<ActorSystem>? Prepare { get; init; }
+
     /// <summary>Opens and accepts the streams.</summary>
     public IAkkaStreams Streams { get; } = streams;
 
     /// <summary>Size limit of a message in bytes.</summary>
     public int MaxBytes { get; } = maxBytes;
+
+    /// <summary>Returns why the last connection to <c>HOST:PORT</c> has failed; null if it has not.</summary>
+    public string? FailureOf(string address) => _failures.GetValueOrDefault(address);
+
+    /// <summary>Records that a connection has succeeded.</summary>
+    public void Connected(Address remote) => _failures.TryRemove($"{remote.Host}:{remote.Port}", out _);
+
+    /// <summary>Records that a connection has failed.</summary>
+    public void Failed(Address remote, string reason)
+    {
+        if (_failures.Count >= MaxFailures)
+        {
+            _failures.Clear();                                 // most of these nodes are long gone
+        }
+
+        _failures[$"{remote.Host}:{remote.Port}"] = reason;
+    }
 }
 
 /// <summary>Connects Akka.Remote over the streams between members. Actor systems are reached at the peer URLs, as <c>akka.http://kv@HOST:PORT</c>.</summary>
@@ -44,6 +69,7 @@ internal sealed class AkkaTransport : Transport
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var listener = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _setup.Prepare?.Invoke(System);
         _address = await _setup.Streams.ListenAsync(async (stream, ended) =>
         {
             // Akka's own handshake identifies the remote system.
@@ -66,11 +92,13 @@ internal sealed class AkkaTransport : Transport
         {
             var stream = await _setup.Streams.ConnectAsync(url, CancellationToken.None).ConfigureAwait(false);
             var association = new AkkaAssociation(Local, remoteAddress, stream, _setup.MaxBytes, CancellationToken.None);
+            _setup.Connected(remoteAddress);
             _ = association.ReadAsync();
             return association;
         }
         catch (IOException failure)
         {
+            _setup.Failed(remoteAddress, failure.Message);
             throw new InvalidAssociationException(failure.Message);                // without its cause: Akka.Remote logs all of it, stack traces included
         }
     }

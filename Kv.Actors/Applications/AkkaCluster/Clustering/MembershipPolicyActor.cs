@@ -4,6 +4,7 @@ using Akka.Cluster;
 using Akka.Event;
 using Akka.Remote;
 using Kv.Actors.Model;
+using Kv.Actors.Remoting;
 
 namespace Kv.Actors.Clustering;
 
@@ -28,6 +29,8 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
     private readonly ClusterNode _self;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HashSet<int> _quarantined = [];
+    private readonly JoinDiagnosis _diagnosis;
+    private IClusterStore _store = null!;                       // set before the first tick
     private StoreMembership _membership = null!;                // set before the first tick
     private State _state;
     private string? _obstacle;
@@ -43,6 +46,8 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
             System = cluster.SelfAddress.System,
             Akka = typeof(Cluster).Assembly.GetName().Version?.ToString(3) ?? "",
         };
+        var transport = Context.System.Settings.Setup.Get<AkkaTransportSetup>();
+        _diagnosis = new JoinDiagnosis(_self, address => transport.HasValue ? transport.Value.FailureOf(address) : null);
     }
 
     private enum State
@@ -90,6 +95,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
         {
             case IClusterStore store:
                 var self = Self;
+                _store = store;
                 _membership = new StoreMembership(_self with { Timeouts = _setup.Timeouts }, _setup, store, _log, () => self.Tell(Tick.Instance));
                 Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, TimeSpan.Zero, _interval);
                 break;
@@ -134,12 +140,13 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
                 Stop($"this node cannot join the Akka cluster: {wait.Obstacle}");
                 break;
             case PolicyStep.Wait wait:
-                Explain(wait.Obstacle);
+                Explain(wait.Obstacle ?? _diagnosis.WhyAddressIsTaken(_store.Current, MonotonicTime.Now(_setup.Clock)));
                 break;
             case PolicyStep.RestartJoin restart:
                 Withdraw(restart.Reason);
                 break;
             case PolicyStep.Join join:
+                Explain(_diagnosis.WhyUnanswered(join.Through, MonotonicTime.Now(_setup.Clock)));
                 Join(join.Through);
                 break;
             case PolicyStep.Down down:

@@ -29,6 +29,9 @@ internal sealed class MembershipPolicyActorSetup(NodeTimeouts timeouts, TimeProv
     /// <summary>The store's reason for refusing the requests that the node needs to join or resume; null if it refuses none.</summary>
     public string? Refusal { get; set; }
 
+    /// <summary>Receives suspensions and evictions; null in the server.</summary>
+    public IMembershipObserver? Observer { get; set; }
+
     /// <summary>Holds back busy actors for the store in this process; null while there is none, or where it is turned off.</summary>
     public ActorPacer? Pacer { get; set; }
 

@@ -137,14 +137,21 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
                 Write(new ClusterWrite { Puts = [update.Node], Unchanged = [update.Node] }, static _ => { });
                 break;
             case PolicyStep.Evict(var node, var seen):
-                Write(
-                    new ClusterWrite { Puts = [node], Unchanged = seen.Nodes },
-                    _ => log.Warning("Akka cluster node {0} is asked to leave and rejoin, because other nodes cannot reach it", node.Address));
+                Write(new ClusterWrite { Puts = [node], Unchanged = seen.Nodes }, _ =>
+                {
+                    log.Warning("Akka cluster node {0} is asked to leave and rejoin, because other nodes cannot reach it", node.Address);
+                    setup.Observer?.Evicted(node.Address, "other nodes cannot reach it");
+                });
                 break;
             case PolicyStep.EvictSilent(var node, var reason, var mayResume):
-                Write(
-                    new ClusterWrite { Delete = node, Unchanged = [node], NeedsSpace = mayResume },
-                    _ => log.Warning("Akka cluster node {0} is evicted: its lease has ended, and {1}", node.Address, reason));
+                Write(new ClusterWrite { Delete = node, Unchanged = [node], NeedsSpace = mayResume }, _ =>
+                {
+                    log.Warning("Akka cluster node {0} is evicted: its lease has ended, and {1}", node.Address, reason);
+                    if (!node.IsEvicted)
+                    {
+                        setup.Observer?.Evicted(node.Address, reason);
+                    }
+                });
                 break;
         }
     }
@@ -155,7 +162,9 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
         _ = Leases.RevokeRetiredAsync();
         if (_isSuspended)
         {
-            log.Info("this node's actors in the Akka cluster have resumed after {0:0.0} s", (setup.Clock.GetUtcNow() - _lastOpen).TotalSeconds);
+            var suspension = setup.Clock.GetUtcNow() - _lastOpen;
+            log.Info("this node's actors in the Akka cluster have resumed after {0:0.0} s", suspension.TotalSeconds);
+            setup.Observer?.Resumed(suspension);
         }
 
         (_isSuspended, _pausedFor, _lastOpen) = (false, TimeSpan.Zero, setup.Clock.GetUtcNow());
@@ -328,6 +337,7 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
         else if (!_isSuspended)
         {
             _isSuspended = true;
+            setup.Observer?.Suspended();
             log.Warning("this node's actors in the Akka cluster are suspended until it reaches the store: {0}", WhySuspended());
         }
     }

@@ -1,0 +1,45 @@
+extern alias client;
+
+using Akka.Actor;
+using Akka.Configuration;
+using client::Kv.Actors.Events;
+using Kv.Actors.EventStore;
+using Kv.Actors.Extensions;
+using Kv.Actors.Node;
+using Kv.Client.Akka;
+
+namespace Kv.Hosting;
+
+/// <summary>The store of a projection in an application with a member.</summary>
+internal sealed class MemberProjectionStore(ExtendedActorSystem system) : IProjectionStore
+{
+    public IEventStore Events { get; } = new MemberEventAdapter(new MemberEventStore(system));
+
+    /// <summary>Returns the store if a read journal is the member's; otherwise null.</summary>
+    public static IProjectionStore? Open(ExtendedActorSystem system, Config readJournal)
+    {
+        var isOfMember = readJournal.GetString("class", "").StartsWith(typeof(Actors.Node.KvReadJournal).FullName!, StringComparison.Ordinal);
+        return isOfMember ? new MemberProjectionStore(system) : null;
+    }
+
+    public async Task<IProjectionLease> GrantAsync(TimeSpan ttl, CancellationToken cancel)
+    {
+        var kv = KvNode.Of(system).Context;
+        return new Lease(kv, await kv.HoldLeaseAsync(ttl).ConfigureAwait(false));
+    }
+
+    private sealed class Lease(KvContext kv, KvLease lease) : IProjectionLease
+    {
+        public CancellationToken Lost => lease.Lost;
+
+        public bool IsHeld => !lease.Lost.IsCancellationRequested;
+
+        public async Task<bool> TryCreateAsync(byte[] key, byte[] value, CancellationToken cancel)
+        {
+            var result = await kv.CommitAsync(new KvTxn().IfMissing(key).Put(key, value, lease.Id)).ConfigureAwait(false);
+            return result.Succeeded;
+        }
+
+        public ValueTask DisposeAsync() => lease.DisposeAsync();
+    }
+}
