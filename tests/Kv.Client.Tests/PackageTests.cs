@@ -25,7 +25,8 @@ public sealed class PackageTests(SharedServers servers)
             using var package = ZipFile.OpenRead(Assert.Single(folder.GetFiles("*.nupkg")).FullName);
             using var symbols = ZipFile.OpenRead(Assert.Single(folder.GetFiles("*.snupkg")).FullName);
             var files = package.Entries.Select(static entry => entry.FullName).ToList();
-            Assert.Contains("README.md", files);
+            using var readme = new StreamReader(package.GetEntry("README.md")!.Open());
+            Assert.DoesNotMatch(@"\]\((?!#|https:)", await readme.ReadToEndAsync());
             Assert.Contains($"lib/net10.0/{name}.dll", files);
             Assert.Contains($"lib/net10.0/{name}.xml", files);
             Assert.Contains(symbols.Entries, entry => entry.FullName == $"lib/net10.0/{name}.pdb");

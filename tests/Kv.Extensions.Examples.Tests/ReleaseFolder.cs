@@ -5,6 +5,9 @@ namespace Kv.Extensions.Examples.Tests;
 /// <summary>A user's empty folder, with packages of the existing build in <c>release/nuget</c>.</summary>
 internal sealed class ReleaseFolder : IDisposable
 {
+    /// <summary>The address of the repository in the packages.</summary>
+    public const string ProjectUrl = "https://example.org/kvactors";
+
     private static readonly string _cache = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
         ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
 
@@ -46,6 +49,7 @@ internal sealed class ReleaseFolder : IDisposable
         {
             ["ETCDCTL_API"] = "3",
             ["ETCDCTL_ENDPOINTS"] = endpoint,
+            ["KV_PROJECT_URL"] = ProjectUrl,
             ["DOTNET_NOLOGO"] = "1",
             ["MSBUILDDISABLENODEREUSE"] = "1",
         },
