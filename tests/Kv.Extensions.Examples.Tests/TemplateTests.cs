@@ -1,6 +1,8 @@
 using System.IO.Compression;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using Kv.Extensions.Examples.Tests.Containers;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
@@ -20,7 +22,7 @@ public sealed class TemplateTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task The_packed_template_creates_an_application_with_the_packages_of_its_release()
+    public async Task The_packed_template_creates_an_application_that_runs_alone_and_in_separate_networks()
     {
         await _folder.PackAsync();
         await RunAsync($"dotnet new install release/nuget/Kv.Templates.{_folder.Version}.nupkg {PrivateTemplates}");
@@ -39,6 +41,12 @@ public sealed class TemplateTests : IDisposable
         await RunAsync("""echo '<configuration><packageSources><add key="kv" value="release/nuget" /></packageSources></configuration>' > nuget.config""");
         Assert.Contains("Passed!", await RunAsync("cd my-shop && dotnet test"), StringComparison.Ordinal);
         await AssertCartsSurviveARestartAsync(Path.Combine(shop, "App"));
+
+        // In the same test, because packing and building take most of the time.
+        Prerequisites.Require("network-namespaces");
+        var entryPoint = File.ReadLines(Path.Combine(shop, "Dockerfile")).Last().Split('"')[1];
+        await using var containers = new ContainerScenario(Path.Combine(shop, "App", "bin", "Debug", "net10.0", $"{entryPoint}.dll"), _folder.FullName);
+        await containers.RunAsync();
     }
 
     [Fact]
@@ -54,14 +62,23 @@ public sealed class TemplateTests : IDisposable
     {
         using var package = ZipFile.OpenRead(path);
         using var manifest = new StreamReader(package.Entries.Single(static entry => entry.Name.EndsWith(".nuspec", StringComparison.Ordinal)).Open());
-        Assert.DoesNotContain("Package Description", manifest.ReadToEnd(), StringComparison.Ordinal);
+        var metadata = manifest.ReadToEnd();
+        Assert.DoesNotContain("Package Description", metadata, StringComparison.Ordinal);
+        Assert.Contains($"<projectUrl>{ReleaseFolder.ProjectUrl}</projectUrl>", metadata, StringComparison.Ordinal);
+        var hasCode = package.Entries.Any(static entry => entry.Name.EndsWith(".dll", StringComparison.Ordinal));
+        Assert.Equal(hasCode, File.Exists(Path.ChangeExtension(path, "snupkg")));
+
+        using var readme = new StreamReader(package.GetEntry("README.md")!.Open());
+        var links = Regex.Matches(readme.ReadToEnd(), @"\]\((?!#)([^)#]+)").Select(static link => link.Groups[1].Value);
+        var files = links.Select(static link => Regex.Match(link, $@"^{ReleaseFolder.ProjectUrl}/blob/\w+/(.+)").Groups[1].Value);
+        Assert.All(files, static file => Assert.True(File.Exists(Path.Combine(ReleaseFolder.Root, file))));
     });
 
-    /// <summary>Runs the application twice with its own store, and once joined to a server.</summary>
+    /// <summary>Runs the application from another folder: twice with its own store, and once joined to a server.</summary>
     private async Task AssertCartsSurviveARestartAsync(string app)
     {
         var (client, peer) = ($"http://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");
-        await File.AppendAllTextAsync(Path.Combine(app, "member.conf"), $$"""
+        await File.AppendAllTextAsync(Path.Combine(app, "bin", "Debug", "net10.0", "member.conf"), $$"""
             kv.client { listen-urls = ["{{client}}"], advertise-urls = ["{{client}}"] }
             kv.peer { listen-urls = ["{{peer}}"], advertise-urls = ["{{peer}}"] }
             """);
@@ -74,8 +91,7 @@ public sealed class TemplateTests : IDisposable
         {
             var url = $"http://127.0.0.1:{FreePorts.Next()}";
             return RunAsync($"""
-                cd '{app}'
-                dotnet bin/Debug/net10.0/*.App.dll --Urls {url} {arguments} >&2 &
+                dotnet '{app}'/bin/Debug/net10.0/*.App.dll --Urls {url} {arguments} >&2 &
                 trap 'kill $!; wait' EXIT
                 curl -sf --retry 60 --retry-delay 1 --retry-connrefused -X PUT {url}/carts/anna/{item}
                 """);

@@ -29,6 +29,8 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
         var plain = Manual.Commands("operating/kubernetes.md", "Three members");
         Assert.EndsWith("OK\ngreeting\nhello\n", await run(plain[0]), StringComparison.Ordinal);
         output.WriteLine($"from nothing to a write: {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s");
+        var template = Path.Combine(KvServer.Repository(), "clients", "Kv.Templates", "content", "kvactors-akka", "kubernetes.yaml");
+        Assert.Contains("deployment.apps/shop created", await run($"kubectl create --dry-run=server -f '{template}'"), StringComparison.Ordinal);
         await run(plain[1]);
 
         var secure = Manual.Commands("operating/kubernetes.md", "TLS and users");

@@ -94,6 +94,12 @@ public static class Prerequisites
             case ["pods"]:
                 yield return Wait(KubeNodes.ObstacleAsync);
                 break;
+            case ["network-namespaces"]:
+                yield return Obstacle("ip", "nsenter");
+                yield return Try(
+                    "network namespaces cannot be connected, which needs root",
+                    "unshare --net sh -c 'ip link add name hub type bridge && ip link add name one type veth peer name two'");
+                break;
             case ["history"]:
                 yield return Try(
                     "this clone lacks the released commits, which `git fetch --unshallow` brings", "git -C \"$0\" cat-file -e \"$1\"",

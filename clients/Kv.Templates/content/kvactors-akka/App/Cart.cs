@@ -1,11 +1,15 @@
 using Akka.Actor;
 using Akka.Persistence;
+using Akka.Persistence.Journal;
 
 namespace KvActors.Starter;
 
 /// <summary>A shopping cart. It runs on one node at a time, and recovers its events from the store when it moves.</summary>
 public sealed class Cart : ReceivePersistentActor
 {
+    /// <summary>The tag by which projections find the events of all carts.</summary>
+    public const string Tag = "cart";
+
     private readonly List<string> _items = [];
 
     public Cart(string id)
@@ -16,9 +20,9 @@ public sealed class Cart : ReceivePersistentActor
 
         // A sender repeats a command if the answer is lost, so a repeated command must change nothing.
         Command<AddItem>(add => _items.Contains(add.Item), _ => Reply());
-        Command<AddItem>(add => Persist(new ItemAdded(add.Item), added =>
+        Command<AddItem>(add => Persist(new Tagged(new ItemAdded(add.Item), [Tag]), stored =>
         {
-            Apply(added);
+            Apply((ItemAdded)stored.Payload);
             Reply();
         }));
     }

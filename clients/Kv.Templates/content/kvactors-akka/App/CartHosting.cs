@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
+using Kv.Client.Akka;
 
 namespace KvActors.Starter;
 
@@ -20,5 +21,6 @@ public static class CartHosting
             "cart",
             id => Props.Create(() => new Cart(id)),
             HashCodeMessageExtractor.Create(Shards, message => (message as ICartCommand)?.CartId),
-            new ShardOptions { Role = Role, StateStoreMode = StateStoreMode.DData });
+            new ShardOptions { Role = Role, StateStoreMode = StateStoreMode.DData })
+        .WithKvProjection(CartSales.Name, Cart.Tag, CartSales.CountAsync);
 }

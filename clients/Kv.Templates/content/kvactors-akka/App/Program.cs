@@ -3,7 +3,8 @@ using Akka.Hosting;
 using Kv.Hosting;
 using KvActors.Starter;
 
-var builder = WebApplication.CreateBuilder(args);
+// The settings files lie beside the program, so it can be started from any folder.
+var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
 builder.Services.AddHealthChecks();
 var endpoints = builder.Configuration["Store"]?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
 if (endpoints.Length > 0)
@@ -16,8 +17,12 @@ builder.Services.AddAkka("shop", akka =>
 {
     if (endpoints.Length > 0)
     {
-        // Joins a running store. Other nodes reach this one at NodeAddress.
-        akka.WithKvCluster(new KvClusterOptions { Address = builder.Configuration["NodeAddress"] ?? "http://127.0.0.1:0" });
+        // Joins a running store. Without these settings, the node takes a free port on the address through which it reaches the store.
+        akka.WithKvCluster(new KvClusterOptions
+        {
+            Address = builder.Configuration["NodeAddress"] ?? "",
+            PublicAddress = builder.Configuration["PublicNodeAddress"] ?? "",
+        });
     }
     else
     {
@@ -25,11 +30,13 @@ builder.Services.AddAkka("shop", akka =>
         akka.WithKvNode(File.ReadAllText(Path.Combine(builder.Environment.ContentRootPath, "member.conf")));
     }
 
+    akka.ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory());
     akka.WithCarts();
 });
 
 var app = builder.Build();
-app.MapHealthChecks("/health");
+app.MapProbes();
+app.MapGet("/sales", (ActorSystem system) => CartSales.ReadAsync(system));
 app.MapGet("/carts/{id}", (string id, IRequiredActor<Cart> carts) => AskAsync(carts, new GetCart(id)));
 app.MapPut("/carts/{id}/{item}", (string id, string item, IRequiredActor<Cart> carts) => AskAsync(carts, new AddItem(id, item)));
 app.Run();

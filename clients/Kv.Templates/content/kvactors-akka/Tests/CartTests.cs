@@ -1,3 +1,4 @@
+using Kv.Client.Akka;
 using Kv.Client.Testing;
 using Xunit;
 
@@ -6,7 +7,7 @@ namespace KvActors.Starter.Tests;
 public sealed class CartTests
 {
     [Fact]
-    public async Task CartsKeepTheirItemsWhenANodeIsKilled()
+    public async Task CartsAndSalesStayCorrectWhenANodeIsKilled()
     {
         // A store and three nodes, all in this process.
         await using var cluster = await KvTestCluster.StartAsync(akka => akka.WithCarts());
@@ -23,5 +24,9 @@ public sealed class CartTests
             var contents = await cluster.Nodes[1].AskUntilAnsweredAsync<Cart, CartContents>(new AddItem(cart, "milk"));
             Assert.Equal(["tea", "milk"], contents.Items);
         }
+
+        var system = cluster.Nodes[2].System;
+        await KvProjection.Get(system, CartSales.Name).WaitUntilCurrentAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+        Assert.Equal(new Dictionary<string, long> { ["milk"] = 6, ["tea"] = 6 }, await CartSales.ReadAsync(system));
     }
 }
