@@ -1,7 +1,8 @@
 using Google.Protobuf;
+using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
 
-namespace Kv.Actors.Model;
+namespace Kv.Actors.Replication;
 
 /// <summary>A request to replicate, with a promise of the answer. Every write enters the log as one of these.</summary>
 /// <remarks>
