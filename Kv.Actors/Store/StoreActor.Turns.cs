@@ -15,15 +15,6 @@ internal sealed partial class StoreActor
     private IActorRef? _yielder;
     private TimeSpan _spent;                                   // time spent applying in this turn
 
-    /// <summary>Applies a batch; what does not fit into this turn follows in the next.</summary>
-    private void ApplyInTurns(StoreCommand.Apply batch)
-    {
-        if (!TryApply(batch))
-        {
-            Become(BetweenTurns);
-        }
-    }
-
     /// <summary>Applies the rest of a batch. Other commands are stashed until the whole batch is applied, which preserves their order.</summary>
     private void BetweenTurns()
     {
@@ -39,19 +30,12 @@ internal sealed partial class StoreActor
         ReceiveHashes();
     }
 
-    /// <summary>Applies as much of a batch as fits into this turn. If that ends the turn, the rest, which may be empty, comes back as a message.</summary>
-    private bool TryApply(StoreCommand.Apply batch)
+    /// <summary>Ends this turn. The rest of the batch, which may be empty, comes back as a message.</summary>
+    private void EndTurn(StoreCommand.Apply batch, int applied)
     {
-        var applied = Apply(batch);
-        if (applied == batch.Entries.Count && _spent < _setup.Limits.ApplyTurn)
-        {
-            return true;
-        }
-
         _spent = TimeSpan.Zero;
         _yielder ??= Context.ActorOf(ActorProps.Of(static () => new Yielder()).WithDispatcher(Context.Props.Dispatcher), "turns");
         _yielder.Tell(new RemainingBatch(batch with { Entries = batch.Entries.Slice(applied, batch.Entries.Count - applied) }));
-        return false;
     }
 
     private sealed record RemainingBatch(StoreCommand.Apply Batch);

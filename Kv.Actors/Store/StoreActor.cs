@@ -112,6 +112,28 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         base.PostStop();
     }
 
+    /// <summary>Applies a batch; what does not fit into this turn follows in the next.</summary>
+    private void ApplyInTurns(StoreCommand.Apply batch)
+    {
+        if (!TryApply(batch))
+        {
+            Become(BetweenTurns);
+        }
+    }
+
+    /// <summary>Applies as much of a batch as fits into this turn. Returns false if that ends the turn.</summary>
+    private bool TryApply(StoreCommand.Apply batch)
+    {
+        var applied = Apply(batch);
+        if (applied == batch.Entries.Count && _spent < _setup.Limits.ApplyTurn)
+        {
+            return true;
+        }
+
+        EndTurn(batch, applied);
+        return false;
+    }
+
     /// <summary>Applies a batch, or as much of it as fits into a turn. What was applied is published and answered.</summary>
     /// <returns>How many entries were applied, at least one.</returns>
     private int Apply(StoreCommand.Apply batch)

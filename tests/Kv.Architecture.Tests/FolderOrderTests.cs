@@ -19,7 +19,7 @@ public sealed class FolderOrderTests
             ["Bolt", "Etcd", "Journal/Log"],
             ["Checkpoint"],
             ["Incremental"],
-            ["Plugins"],
+            ["SnapshotStore"],
             ["Journal"],
             [""],
         ],

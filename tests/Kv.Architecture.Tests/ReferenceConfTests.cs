@@ -94,7 +94,7 @@ public partial class ReferenceConfTests
         foreach (var (block, source) in new[]
         {
             ("kv.persistence.journal.", "Kv.Persistence/Journal/WalJournal.cs"),
-            ("kv.persistence.snapshot-store.", "Kv.Persistence/Plugins/CheckpointSnapshotStore.cs"),
+            ("kv.persistence.snapshot-store.", "Kv.Persistence/SnapshotStore/CheckpointSnapshotStore.cs"),
         })
         {
             var written = Keys("hocon/wal-journal.conf").Where(key => key.StartsWith(block, StringComparison.Ordinal)).Select(key => key[block.Length..])

@@ -28,6 +28,7 @@ public class TestFoldersTests
         ("Kv.Actors/Maintenance/Takeover/", "Kv.Actors.Node"),
         ("Kv.Persistence/Journal/Log/", "Kv.Persistence.Journal"),
         ("Kv.Persistence/Journal/", "Kv.Persistence.Plugins"),
+        ("Kv.Persistence/SnapshotStore/", "Kv.Persistence.Plugins"),
         ("Kv.Gateway/Frontend/ErrorMap.cs", "Kv.Gateway.Grpc"),
         ("Kv.Gateway/Protocols/Status/", "Kv.Gateway.Http"),
         ("tests/Kv.Gateway.Tests/Protocols/Status/", "Kv.Gateway.Tests.Http"),

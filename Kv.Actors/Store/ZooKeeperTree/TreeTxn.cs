@@ -6,6 +6,7 @@ namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>Collects the changes of one zxid. Reads see them, but the store does not before <see cref="Commit"/>, so a failed multi changes nothing.</summary>
 /// <remarks>Each touched key is written once, in the order in which the nodes were first used.</remarks>
+/// <param name="host">The state machine, which writes each key as it does for an etcd put.</param>
 internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeState state)
 {
     /// <summary>A single write uses at most this many nodes. Only a multi needs an index.</summary>

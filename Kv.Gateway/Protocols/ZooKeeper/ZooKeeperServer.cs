@@ -22,7 +22,7 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
     /// <summary>Serves a socket until it is closed.</summary>
     public async Task ServeAsync(ConnectionContext transport)
     {
-        var socket = new ClientSocket(transport, context.Memory);
+        var socket = new ResponseSender(transport, context.Memory);
         try
         {
             if (Count(socket.Remote?.Address, 1) > adapter.Services.Settings.MaxConnectionsPerAddress)
@@ -34,7 +34,7 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
                 await RunAsync(adapter.Accept(socket), connect, transport.Transport.Input).ConfigureAwait(false);
             }
         }
-        catch (Exception failure) when (ClientSocket.IsDisconnect(failure))
+        catch (Exception failure) when (ResponseSender.IsDisconnect(failure))
         {
             socket.Abort();
         }
@@ -66,14 +66,14 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
         }
     }
 
-    private void Refuse(ClientSocket socket, string reason)
+    private void Refuse(ResponseSender socket, string reason)
     {
         adapter.Services.Metrics.Dropped.Add();
         log.Closed(socket, session: 0, reason);
     }
 
     /// <summary>Returns the connect request; null after a four-letter word, and for anything else.</summary>
-    private async Task<byte[]?> ReadFirstAsync(IDuplexPipe pipe, ClientSocket socket)
+    private async Task<byte[]?> ReadFirstAsync(IDuplexPipe pipe, ResponseSender socket)
     {
         using var deadline = new CancellationTokenSource(_connectTimeout, context.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, context.Stopping);
@@ -162,7 +162,7 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
                 }
             }
         }
-        catch (Exception failure) when (ClientSocket.IsDisconnect(failure))
+        catch (Exception failure) when (ResponseSender.IsDisconnect(failure))
         {
             connection.Socket.Abort();
         }

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.ZooKeeper;
 
-/// <summary>A Kestrel connection as the transport of a ZooKeeper client.</summary>
-internal sealed class ClientSocket(ConnectionContext transport, ResponseMemory memory) : IClientSocket, IThreadPoolWorkItem
+/// <summary>Sends to a ZooKeeper client over its Kestrel connection. <see cref="ZooKeeperServer"/> reads the requests.</summary>
+internal sealed class ResponseSender(ConnectionContext transport, ResponseMemory memory) : IClientSocket, IThreadPoolWorkItem
 {
     /// <summary>A large reply is written in parts, so that Kestrel does not hold a second copy of it.</summary>
     private const int PartBytes = 64 * 1024;
