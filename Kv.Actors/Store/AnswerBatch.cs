@@ -1,4 +1,3 @@
-using Kv.Actors.Model;
 using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Replication;

@@ -1,5 +1,4 @@
 using Kv.Actors.Metrics;
-using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 
 namespace Kv.Actors.Replication;

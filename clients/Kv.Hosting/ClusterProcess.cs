@@ -83,6 +83,10 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
         }
 
         _store = new ClientClusterStore(ClientOf(system), _nodes, Cluster.Policy, LoggersOf(system).CreateLogger("Kv.Hosting"));
+        if (_endpoint.IsMapped)
+        {
+            _ = PublicAddressCheck.RunAsync(system);
+        }
     }
 
     /// <inheritdoc/>

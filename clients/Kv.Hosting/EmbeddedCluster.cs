@@ -116,6 +116,8 @@ internal sealed partial class EmbeddedCluster(AkkaTransportSetup transport, Node
 
         return AkkaCluster.Get(system).SelfMember.Status switch
         {
+            _ when !Policy.Store.Task.IsCompleted && Policy.Refusal is null =>
+                HealthCheckResult.Unhealthy("this node has not joined the Akka cluster yet, because the store has not answered"),
             MemberStatus.Joining or MemberStatus.Removed => HealthCheckResult.Unhealthy(WithRefusal("this node has not joined the Akka cluster yet")),
             _ when !Policy.Fence.IsOpen =>
                 HealthCheckResult.Degraded(WithRefusal("this node's actors are suspended until it can renew its lease in the store")),

@@ -22,6 +22,13 @@ internal sealed class MemberProjectionStore(ExtendedActorSystem system) : IProje
         return isOfMember ? new MemberProjectionStore(system) : null;
     }
 
+    public async Task<long?> FindUnownedAsync(byte[] key, CancellationToken cancel)
+    {
+        var state = await KvNode.Of(system).Context.ReadAsync(cancel).ConfigureAwait(false);
+        var entry = state.Get(key);
+        return entry is { Lease.Value: not 0 } ? null : entry?.ModRevision ?? 0;
+    }
+
     public async Task<IProjectionLease> GrantAsync(TimeSpan ttl, CancellationToken cancel)
     {
         var kv = KvNode.Of(system).Context;
@@ -34,9 +41,9 @@ internal sealed class MemberProjectionStore(ExtendedActorSystem system) : IProje
 
         public bool IsHeld => !lease.Lost.IsCancellationRequested;
 
-        public async Task<bool> TryCreateAsync(byte[] key, byte[] value, CancellationToken cancel)
+        public async Task<bool> TryPutAsync(byte[] key, byte[] value, long revision, CancellationToken cancel)
         {
-            var result = await kv.CommitAsync(new KvTxn().IfMissing(key).Put(key, value, lease.Id)).ConfigureAwait(false);
+            var result = await kv.CommitAsync(new KvTxn().IfUnchanged(key, revision).Put(key, value, lease.Id)).ConfigureAwait(false);
             return result.Succeeded;
         }
 

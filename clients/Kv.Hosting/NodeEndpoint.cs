@@ -8,6 +8,9 @@ namespace Kv.Hosting;
 /// <param name="Advertised">Never a wildcard. Port 0 stands for the listening port.</param>
 internal sealed partial record NodeEndpoint(Uri Listen, Uri Advertised)
 {
+    /// <summary>Whether the advertised address was set apart from the listening one, so that binding has not checked it.</summary>
+    public bool IsMapped { get; init; }
+
     /// <summary>ASP.NET Core's spellings of the wildcard.</summary>
     [GeneratedRegex(@"(?<=://)[+*](?=:)")]
     private static partial Regex OtherWildcard { get; }
@@ -49,7 +52,7 @@ internal sealed partial record NodeEndpoint(Uri Listen, Uri Advertised)
             listen.Host = "127.0.0.1";                         // Kestrel cannot choose one free port for both loopback addresses
         }
 
-        return new NodeEndpoint(listen.Uri, advertised);
+        return new NodeEndpoint(listen.Uri, advertised) { IsMapped = publicHost is not null || publicPort is not null };
     }
 
     /// <summary>Whether the host of a URL stands for all addresses of the machine.</summary>
@@ -63,7 +66,9 @@ internal sealed partial record NodeEndpoint(Uri Listen, Uri Advertised)
         }
 
         var isUrl = Uri.TryCreate(OtherWildcard.Replace(text, "0.0.0.0"), UriKind.Absolute, out var url);
-        return isUrl && url is { Scheme: "http" or "https", PathAndQuery: "/" }
+        var hasPort = ushort.TryParse(text.TrimEnd('/').Split(':')[^1], out _);
+        var isComplete = hasPort || url?.HostNameType == UriHostNameType.Dns;      // a name may have the default port of its scheme
+        return isUrl && isComplete && url is { Scheme: "http" or "https", PathAndQuery: "/" }
             ? url
             : throw new InvalidDataException($"{nameof(KvClusterOptions)}.{option} is \"{text}\": it must be http://HOST:PORT or https://HOST:PORT");
     }

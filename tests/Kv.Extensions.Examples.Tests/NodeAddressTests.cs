@@ -1,10 +1,14 @@
+using System.Collections.Concurrent;
 using System.Net;
+using Akka.Actor;
 using Akka.Cluster;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
 using Kv.Client.Testing;
 using Kv.Hosting;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -33,6 +37,7 @@ public sealed class NodeAddressTests
 
     [Theory]
     [InlineData("10.0.0.8:4053", "", "", "must be http://HOST:PORT")]
+    [InlineData("http://0.0.0.0", "", "", "must be http://HOST:PORT")]
     [InlineData("", "http://0.0.0.0:4053", "", "is a wildcard")]
     [InlineData("http://a:1", "https://b:1", "", "both be http")]
     [InlineData("http://a:1", "", "port = 2", "set only one of them")]
@@ -64,9 +69,11 @@ public sealed class NodeAddressTests
     {
         await using var server = await KvTestServer.StartAsync();
         var closed = FreePorts.Next();
+        var warnings = new ConcurrentQueue<string>();
         await using var first = await StartAtClosedPortAsync();
         await first.HealthHasAsync("kv-cluster", "Healthy");
         Assert.Equal(closed, Cluster.Get(first.System).SelfAddress.Port);
+        await Eventually.HoldsAsync(() => warnings.Any(line => line.Contains($"its own public address 127.0.0.1:{closed}", StringComparison.Ordinal)));
 
         await using var second = await TestHost.StartAsync(akka => akka.WithKvCluster(server.Url));
         Assert.StartsWith("Unhealthy", await second.HealthAsync("kv-cluster"), StringComparison.Ordinal);
@@ -74,6 +81,7 @@ public sealed class NodeAddressTests
 
         // The long lease keeps the first node from being evicted on a busy machine, because its advertised port refuses connections.
         Task<TestHost> StartAtClosedPortAsync() => TestHost.StartAsync(akka => akka
+            .WithActors((system, _) => system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Recorder(warnings))), typeof(Warning)))
             .WithKvCluster(new KvClusterOptions { Endpoints = [server.Url], Lease = TimeSpan.FromSeconds(300) })
             .WithRemoting("127.0.0.1", FreePorts.Next(), "127.0.0.1", closed));
     }
@@ -82,5 +90,10 @@ public sealed class NodeAddressTests
     {
         var remoting = RemotingSettings.Read(ConfigurationFactory.ParseString($"{RemotingSettings.Section} {{ {tcp} }}"), maxBytes: 2_162_688);
         return NodeEndpoint.Resolve(options, remoting, static _ => IPAddress.Parse("10.0.0.7"));
+    }
+
+    private sealed class Recorder : ReceiveActor
+    {
+        public Recorder(ConcurrentQueue<string> warnings) => Receive<Warning>(warning => warnings.Enqueue($"{warning.Message}"));
     }
 }

@@ -131,7 +131,7 @@ public sealed class ProjectionTests
         await Orders.PersistAsync(slow.System, "anna", "tea");
         var late = await entered.Task.WaitAsync(Eventually.Limit);
 
-        await kv.DeleteAsync("akka/projections/sales/owner");
+        await kv.PutAsync("akka/projections/sales/owner", "a copy without a lease");
         await using var next = await TestHost.StartAsync(akka => akka.WithKvPersistence(server.Url).WithKvProjection("sales", Orders.Tag, CountAsync));
         Assert.Equal("tea=1", await SalesAsync(next.System));
         await Eventually.HoldsAsync(() => late.CancellationToken.IsCancellationRequested);

@@ -81,9 +81,9 @@ public sealed class TelemetryTests : IDisposable
         await ExpectAsync("kv.client.watch.lag: [1-9]");
     }
 
-    private Task ExpectAsync(params string[] patterns)
+    private async Task ExpectAsync(params string[] patterns)
     {
-        return Eventually.ReturnsAsync(() => Task.FromResult(Missing()), static missing => missing.Length == 0);
+        await Eventually.ReturnsAsync(() => Task.FromResult(Missing()), static missing => missing.Length == 0);
 
         string Missing()
         {

@@ -7,6 +7,12 @@ internal sealed class ClientProjectionStore(KvClient client, IEventStore events)
 {
     public IEventStore Events => events;
 
+    public async Task<long?> FindUnownedAsync(byte[] key, CancellationToken cancel)
+    {
+        var entry = await client.GetAsync(key, cancel).ConfigureAwait(false);
+        return entry is { LeaseId: not 0 } ? null : entry?.ModRevision ?? 0;
+    }
+
     public async Task<IProjectionLease> GrantAsync(TimeSpan ttl, CancellationToken cancel) =>
         new Lease(client, await client.GrantLeaseAsync(ttl, cancel).ConfigureAwait(false));
 
@@ -16,10 +22,10 @@ internal sealed class ClientProjectionStore(KvClient client, IEventStore events)
 
         public bool IsHeld => lease.IsHeld;
 
-        public async Task<bool> TryCreateAsync(byte[] key, byte[] value, CancellationToken cancel)
+        public async Task<bool> TryPutAsync(byte[] key, byte[] value, long revision, CancellationToken cancel)
         {
-            var create = client.Transaction().If(KvCondition.Missing(new KvBytes(key))).Then(KvOperation.Put(key, value, lease));
-            var result = await create.CommitAsync(cancel).ConfigureAwait(false);
+            var put = client.Transaction().If(KvCondition.ModRevision(new KvBytes(key)).EqualTo(revision)).Then(KvOperation.Put(key, value, lease));
+            var result = await put.CommitAsync(cancel).ConfigureAwait(false);
             return result.Succeeded;
         }
 

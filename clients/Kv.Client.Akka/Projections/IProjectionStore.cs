@@ -10,6 +10,9 @@ internal interface IProjectionStore
 {
     IEventStore Events { get; }
 
+    /// <summary>Returns null if a key has a lease. Otherwise no process owns it, and the result is its revision, or 0 if it is missing.</summary>
+    Task<long?> FindUnownedAsync(byte[] key, CancellationToken cancel);
+
     /// <summary>Creates a lease that is renewed until it is disposed.</summary>
     Task<IProjectionLease> GrantAsync(TimeSpan ttl, CancellationToken cancel);
 }
@@ -23,8 +26,8 @@ internal interface IProjectionLease : IAsyncDisposable
     /// <summary>Whether it is still held. After a pause of the process, this may be false before <see cref="Lost"/> is cancelled.</summary>
     bool IsHeld { get; }
 
-    /// <summary>Creates a key with this lease, unless it exists.</summary>
-    Task<bool> TryCreateAsync(byte[] key, byte[] value, CancellationToken cancel);
+    /// <summary>Puts a key with this lease, if it still has a revision.</summary>
+    Task<bool> TryPutAsync(byte[] key, byte[] value, long revision, CancellationToken cancel);
 }
 
 /// <summary>Supplies the store for a read journal that has no client.</summary>

@@ -53,29 +53,34 @@ internal sealed class ProjectionCandidate(ProjectionDefinition projection, strin
                 return;
             }
 
+            _publishedProblem = owner.Problem;
             await ResignAsync().ConfigureAwait(false);
+            if (owner.HasGivenUp)
+            {
+                await Task.Delay(2 * _pollInterval, cancel).ConfigureAwait(false);         // so that another process wins, if there is one
+            }
         }
 
-        var (found, _) = await projection.Store.Events.GetAsync([projection.Keys.Owner, projection.Keys.Failure], cancel).ConfigureAwait(false);
-        _publishedProblem = found[1] is { } failure ? Encoding.UTF8.GetString(failure.Value.Span) : null;
-        if (found[0] is null)
+        var (found, _) = await projection.Store.Events.GetAsync([projection.Keys.Failure], cancel).ConfigureAwait(false);
+        _publishedProblem = found[0] is { } failure ? Encoding.UTF8.GetString(failure.Value.Span) : null;
+        if (await projection.Store.FindUnownedAsync(projection.Keys.Owner, cancel).ConfigureAwait(false) is { } revision)
         {
-            await CampaignAsync(cancel).ConfigureAwait(false);
+            await CampaignAsync(revision, cancel).ConfigureAwait(false);
         }
     }
 
-    private async Task CampaignAsync(CancellationToken cancel)
+    private async Task CampaignAsync(long revision, CancellationToken cancel)
     {
         var identity = Encoding.UTF8.GetBytes($"{node} {Guid.NewGuid():n}");
         var lease = await projection.Store.GrantAsync(_ttl, cancel).ConfigureAwait(false);
         try
         {
-            var hasWon = await lease.TryCreateAsync(projection.Keys.Owner, identity, cancel).ConfigureAwait(false);
+            var hasWon = await lease.TryPutAsync(projection.Keys.Owner, identity, revision, cancel).ConfigureAwait(false);
             if (hasWon)
             {
                 log.Info("The projection {0} runs on this node", projection.Options.Name);
+                _owner = new ProjectionOwner(projection, lease, identity, _publishedProblem, log);
                 _publishedProblem = null;
-                _owner = new ProjectionOwner(projection, lease, identity, log);
                 _owner.Start();
             }
         }

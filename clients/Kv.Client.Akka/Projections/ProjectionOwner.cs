@@ -1,24 +1,30 @@
 using System.Text;
 using Akka.Event;
 using Kv.Actors.Events;
-using Kv.Client.Hosting;
 
 namespace Kv.Client.Akka;
 
 /// <summary>Runs a projection while this process has its owner key: restarts failed runs with back-off, and publishes their failures.</summary>
 /// <param name="identity">This process's value of the owner key.</param>
-internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjectionLease lease, byte[] identity, ILoggingAdapter log) : IAsyncDisposable
+/// <param name="lastProblem">The failure of the previous owner. It is reported until this one makes progress.</param>
+internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjectionLease lease, byte[] identity, string? lastProblem, ILoggingAdapter log)
+    : IAsyncDisposable
 {
-    private static readonly TimeSpan _longestBackoff = TimeSpan.FromSeconds(30);
+    /// <summary>After this many failures in a row another process may try, because the cause may be this one's permissions, network or version.</summary>
+    private const int MaxFailures = 5;
+
     private static readonly TimeSpan _pauseWhenFenced = TimeSpan.FromMilliseconds(100);
 
-    private readonly ProjectionProgress _progress = new(projection.Options.Name, projection.Store.Events.Clock);
+    private readonly ProjectionProgress _progress = new(projection.Options.Name, projection.Store.Events.Clock, lastProblem);
     private readonly CancellationTokenSource _ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost);
     private volatile Attempt? _attempt;
     private Task _running = Task.CompletedTask;
 
     /// <inheritdoc cref="ProjectionProgress.Problem"/>
     public string? Problem => _progress.Problem;
+
+    /// <summary>Whether the runs have failed so often that this process offers the projection to the others.</summary>
+    public bool HasGivenUp { get; private set; }
 
     public void Start() => _running = Task.Run(RunAsync);
 
@@ -30,7 +36,7 @@ internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjecti
         var attempt = _attempt;
         var expected = attempt?.Run.OffsetRevision;
         var (found, _) = await projection.Store.Events.GetAsync([keys.Owner, keys.Offset, keys.Failure], cancel).ConfigureAwait(false);
-        if (!lease.IsHeld || found[0] is not { } owner || !owner.Value.Span.SequenceEqual(identity))
+        if (HasGivenUp || !lease.IsHeld || found[0] is not { } owner || !owner.Value.Span.SequenceEqual(identity))
         {
             return false;
         }
@@ -57,8 +63,8 @@ internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjecti
 
     private async Task RunAsync()
     {
-        var backoff = new GrowingPause(_longestBackoff);
-        while (!_ended.IsCancellationRequested)
+        var failures = 0;
+        while (!_ended.IsCancellationRequested && !HasGivenUp)
         {
             var attempt = _attempt = new Attempt(new ProjectionRun(projection, _progress, lease, identity), new CancellationTokenSource());
             using var end = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token, attempt.Outdated.Token);
@@ -73,17 +79,14 @@ internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjecti
             }
             catch (Exception failure)                          // catch all: the handler is the application's code
             {
-                if (_progress.Problem is null)
-                {
-                    backoff.Reset();
-                }
-
-                pause = backoff.After(TimeSpan.Zero);
+                failures = _progress.Problem is null ? 1 : failures + 1;
+                pause = TimeSpan.FromSeconds(1 << (failures - 1));
                 var problem = _progress.Failed(failure);
                 log.Error(failure, "The projection {0} {1} (retry in {2} s)", projection.Options.Name, problem, pause.TotalSeconds);
             }
 
             await Task.Delay(pause, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            HasGivenUp = failures == MaxFailures;
         }
     }
 

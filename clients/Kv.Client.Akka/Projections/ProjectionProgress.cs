@@ -30,8 +30,9 @@ internal sealed class ProjectionProgress : IDisposable
     private StoredEvent? _current;
     private string? _failure;
 
-    public ProjectionProgress(string name, TimeProvider clock)
+    public ProjectionProgress(string name, TimeProvider clock, string? failure = null)
     {
+        _failure = failure;
         _tag = new("projection", name);
         _clock = clock;
         _running[this] = true;

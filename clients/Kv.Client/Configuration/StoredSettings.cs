@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Client.Configuration;
 
 /// <summary>Derives settings from the keys under a prefix. The result depends on the current keys, and not on the order of their changes.</summary>
-/// <remarks>Several keys can name one setting. A key overrides a property in a JSON value; otherwise the last key in the store's order wins.</remarks>
+/// <remarks>Several keys can name one setting. A deeper key overrides a property of a JSON value; otherwise the last key in the store's order wins.</remarks>
 internal sealed class StoredSettings(string prefix, ILogger? log)
 {
     private readonly SortedDictionary<KvBytes, Setting> _keys = [];
@@ -38,7 +38,7 @@ internal sealed class StoredSettings(string prefix, ILogger? log)
 
         var kept = current.Where(pair => !isReset && !affected.Contains(pair.Key));
         var settings = new Dictionary<string, string?>(kept, StringComparer.OrdinalIgnoreCase);
-        var properties = _keys.Values.SelectMany(static setting => setting.Properties);
+        var properties = _keys.Values.OrderBy(static setting => setting.Name.Length).SelectMany(static setting => setting.Properties);
         var values = _keys.Values.Select(static setting => (setting.Name, Value: (string?)setting.Value));
         foreach (var (name, value) in properties.Concat(values).Where(pair => affected.Contains(pair.Name)))
         {

@@ -158,7 +158,7 @@ public sealed class ProjectionFaultTests
         }
 
         /// <summary>Sends all delayed commits, also those that were sent before.</summary>
-        public Task DeliverLateCommitsAsync()
+        public Task<EventStoreCommit[]> DeliverLateCommitsAsync()
         {
             lock (_late)
             {

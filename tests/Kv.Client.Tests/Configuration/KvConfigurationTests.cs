@@ -86,6 +86,8 @@ public sealed class KvConfigurationTests(SharedServers servers)
         await using var kv = await servers.ConnectAsync(ServerKind.KvActors);
         await kv.PutAsync($"{prefix}/db", json);
         await kv.PutAsync($"{prefix}/Db/Name", "key");
+        await kv.PutAsync($"{prefix}/pool", """{"Size":{"Max":1}}""");
+        await kv.PutAsync($"{prefix}/Pool/Size", """{"Max":2}""");
         await kv.PutAsync($"{prefix}/Ports", "[1, 2]");
         await kv.PutAsync($"{prefix}/Format", "{0} items");
         await kv.PutAsync($"{prefix}/", """{"Top":"level"}""");
@@ -93,6 +95,7 @@ public sealed class KvConfigurationTests(SharedServers servers)
 
         Assert.Equivalent(new Database { Port = 5, Name = "key", Hosts = ["a", "b"] }, settings.GetSection("Db").Get<Database>(), strict: true);
         Assert.Equal([1, 2], settings.GetSection("Ports").Get<int[]>()!);
+        Assert.Equal("2", settings["Pool:Size:Max"]);
         Assert.Equal(json, settings["Db"]);
         Assert.Equal("{0} items", settings["Format"]);
         Assert.Equal("level", settings["Top"]);
