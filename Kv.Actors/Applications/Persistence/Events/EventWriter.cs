@@ -38,6 +38,7 @@ internal sealed class EventWriter
     private readonly int _eventsPerSection;
     private long _section;
     private int _inSection;
+    private volatile Task _sectionChange = Task.CompletedTask;
 
     /// <summary>Creates the writer of a process.</summary>
     /// <param name="patience">How long a call is retried while the store does not answer.</param>
@@ -282,6 +283,7 @@ internal sealed class EventWriter
     /// <summary>Returns the current section of the tag index, and starts the first section if there is none.</summary>
     private async Task<long> SectionAsync()
     {
+        await _sectionChange.ConfigureAwait(false);            // a write that is queued behind it would fail
         if (Volatile.Read(ref _section) is > 0 and var known)
         {
             return known;
@@ -304,7 +306,7 @@ internal sealed class EventWriter
         if (Interlocked.Add(ref _inSection, events) >= _eventsPerSection && Volatile.Read(ref _section) is > 0 and var section && section < revision)
         {
             Interlocked.Exchange(ref _inSection, 0);
-            _ = _batcher.CommitAsync(SectionAfter(section)).ContinueWith(
+            _sectionChange = _batcher.CommitAsync(SectionAfter(section)).ContinueWith(
                 begun =>
                 {
                     // Writers that still use the old section detect the change themselves.
