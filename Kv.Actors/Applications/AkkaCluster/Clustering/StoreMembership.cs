@@ -137,22 +137,36 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
                 Write(new ClusterWrite { Puts = [update.Node], Unchanged = [update.Node] }, static _ => { });
                 break;
             case PolicyStep.Evict(var node, var seen):
-                Write(new ClusterWrite { Puts = [node], Unchanged = seen.Nodes }, _ =>
-                {
-                    log.Warning("Akka cluster node {0} is asked to leave and rejoin, because other nodes cannot reach it", node.Address);
-                    setup.Observer?.Evicted(node.Address, "other nodes cannot reach it");
-                });
+                var asked = Write(
+                    new ClusterWrite { Puts = [node], Unchanged = seen.Nodes },
+                    _ => log.Warning("Akka cluster node {0} is asked to leave and rejoin, because other nodes cannot reach it", node.Address));
+                _ = ReportEvictionAsync(asked, node, "other nodes cannot reach it");
                 break;
             case PolicyStep.EvictSilent(var node, var reason, var mayResume):
-                Write(new ClusterWrite { Delete = node, Unchanged = [node], NeedsSpace = mayResume }, _ =>
+                var deleted = Write(
+                    new ClusterWrite { Delete = node, Unchanged = [node], NeedsSpace = mayResume },
+                    _ => log.Warning("Akka cluster node {0} is evicted: its lease has ended, and {1}", node.Address, reason));
+                if (!node.IsEvicted)
                 {
-                    log.Warning("Akka cluster node {0} is evicted: its lease has ended, and {1}", node.Address, reason);
-                    if (!node.IsEvicted)
-                    {
-                        setup.Observer?.Evicted(node.Address, reason);
-                    }
-                });
+                    _ = ReportEvictionAsync(deleted, node, reason);
+                }
+
                 break;
+        }
+    }
+
+    /// <summary>Tells the observer of an eviction, also if the answer comes after the request was abandoned.</summary>
+    private async Task ReportEvictionAsync(Task<long> written, ClusterNode node, string reason)
+    {
+        if (setup.Observer is not { } observer)
+        {
+            return;
+        }
+
+        await ((Task)written).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (written is { IsCompletedSuccessfully: true, Result: > 0 })
+        {
+            observer.Evicted(node.Address, reason);
         }
     }
 
@@ -225,7 +239,7 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
     }
 
     /// <summary>Sends a write, and reads afterwards, whatever its outcome.</summary>
-    private void Write(ClusterWrite write, Action<long> applied)
+    private Task<long> Write(ClusterWrite write, Action<long> applied)
     {
         var written = store.WriteAsync(write);
         Send(written, () =>
@@ -237,6 +251,7 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
                 applied(written.Result);
             }
         });
+        return written;
     }
 
     private void Read(IReadOnlyList<AkkaMember> members)
