@@ -283,7 +283,14 @@ internal sealed class EventWriter
     /// <summary>Returns the current section of the tag index, and starts the first section if there is none.</summary>
     private async Task<long> SectionAsync()
     {
-        await _sectionChange.ConfigureAwait(false);            // a write that is queued behind it would fail
+        // A write that is queued behind the change would fail. Each waits on its own task: of the awaiters of one task, all but the first would
+        // continue on the thread pool, outside a simulation's control.
+        if (_sectionChange is { IsCompleted: false } change)
+        {
+            await change.ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default)
+                .ConfigureAwait(false);
+        }
+
         if (Volatile.Read(ref _section) is > 0 and var known)
         {
             return known;
