@@ -255,10 +255,11 @@ public sealed partial class KubernetesTests : IDisposable
 
     /// <summary>
     /// Messages that it also logs with an empty etcd 3.5.30: about versions it does not serve, connections it closed, and objects it is about to
-    /// create.
+    /// create. At its start it may also fail to "record" an event, which happens in its own memory (Kubernetes issue 133306).
     /// </summary>
     [GeneratedRegex(
         """Skipping API|operation was canceled|handshake failed: context canceled|use of closed network connection"""
+        + """|Unable to record event"""
         + """|Resetting endpoints for master service|namespaces \\"(kube-system|default)\\" not found""")]
     private static partial Regex CausedByEtcdToo { get; }
 
