@@ -18,7 +18,7 @@ internal sealed class UndoScope
     [
         ("akka/"u8.ToArray(), "Keys under akka/ belong to actors. Stop them first. Recreated events get new revisions, so queries may return them again."),
         ("consul/"u8.ToArray(), "Keys under consul/ belong to Consul's API, which keeps an entry in several keys. Select all of them, or all of consul/."),
-        ("zookeeper/"u8.ToArray(), "While ZooKeeper's API has a tree, the keys under zookeeper/ cannot be written. Only a restore takes the tree back."),
+        ("zookeeper/"u8.ToArray(), "Keys under zookeeper/ belong to ZooKeeper's API. Only a restore brings its tree back."),
         ("\0v2"u8.ToArray(), "These keys belong to the v2 API. Select its whole tree, and restart the clients that wait for its events."),
     ];
 
@@ -58,7 +58,13 @@ internal sealed class UndoScope
     }
 
     /// <summary>Whether a selected key belongs to another feature, and was not named.</summary>
-    public bool IsReserved(byte[] key) => HasReservedPrefix(key) && !_named.Contain(key, default);
+    public bool IsReserved(byte[] key) => IsCatalogCopy(key) || (HasReservedPrefix(key) && !_named.Contain(key, default));
+
+    /// <summary>Whether a prefix or key names a part of a reserved range.</summary>
+    public bool Names(KeyRange reserved) => _named.PartsOf(reserved).Any();
+
+    /// <summary>Whether a key is <c>services/NAME/consul:…</c>. Members derive these from Consul's catalog, also after an undo of the catalog.</summary>
+    private static bool IsCatalogCopy(ReadOnlySpan<byte> key) => key.StartsWith("services/"u8) && key[key.LastIndexOf((byte)'/')..].StartsWith("/consul:"u8);
 
     private static bool HasReservedPrefix(byte[] key)
     {

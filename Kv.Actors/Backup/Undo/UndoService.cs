@@ -5,6 +5,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
+using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Undo;
 
@@ -137,6 +138,11 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
         if (!view.Ok)
         {
             return Explained(view.Error);
+        }
+
+        if (scope.Names(TreeKeys.All) && view.Value.Kv.Get(TreeKeys.State) is not null)
+        {
+            return new UndoError(UndoErrorKind.Invalid, $"the keys under {TreeKeys.Prefix} hold ZooKeeper's tree, which cannot be undone, only restored");
         }
 
         var isAdmin = view.Value.Root.Auth.CheckAdmin(new AuthCaller(view.Value.User, view.Value.Root.Auth.Revision)) == KvError.None;
