@@ -20,7 +20,7 @@ internal sealed class LeaseEndpoints(UiSetup setup, MemberReports reports, UiSca
     /// <summary>Values above this size are not read, because that may access the disk.</summary>
     private const int MaxReadValueBytes = 4096;
 
-    private readonly SharedIndex<LeaseIndex> _index = new(setup, root => LeaseIndex.Of(root, setup.Inventory));
+    private readonly SharedIndex<LeaseIndex> _index = new(setup, root => LeaseIndex.Of(root, setup.Inventory, setup.Tree));
 
     /// <summary>Frees the index if it is no longer used.</summary>
     public void DropIfIdle() => _index.DropIfIdle();

@@ -40,8 +40,10 @@ internal sealed record LeaseIndex(IReadOnlyList<LeaseEntry> Leases, IReadOnlyLis
     public static ReadOnlySpan<byte> Writers => "/write/"u8;
 
     /// <summary>Builds the index. It visits only keys that have a lease, and reads no value.</summary>
-    public static LeaseIndex Of(StoreRoot root, IInventory inventory)
+    public static LeaseIndex Of(StoreRoot root, IInventory inventory, INodeTree tree)
     {
+        // The keys of the tree's sessions end in their lease id too, but are no contenders.
+        KeyRange? treeKeys = tree.Exists(root) ? KeyRange.Prefix(tree.Prefix) : null;
         var (leases, locks) = (new List<LeaseEntry>(root.Leases.Count), new List<LockName>());
         foreach (var lease in root.Leases.InOrder())
         {
@@ -53,7 +55,7 @@ internal sealed record LeaseIndex(IReadOnlyList<LeaseEntry> Leases, IReadOnlyLis
                 {
                     session ??= id;
                 }
-                else if (LockOf(key, suffix, inventory) is { } name)
+                else if (treeKeys?.Contains(key) != true && LockOf(key, suffix, inventory) is { } name)
                 {
                     locks.Add(name);
                 }
