@@ -1,6 +1,7 @@
 using Kv.Gateway.Consul;
 using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
+using Kv.Gateway.Tenants;
 using Kv.Gateway.Ui;
 using Kv.Gateway.Undo;
 using Kv.Gateway.V2;
@@ -30,7 +31,7 @@ internal sealed class ProtocolList : IAsyncDisposable
 
         var json = Etcd.Json(TextResponses.NotFound, new HttpAccess([], ["*"]), takesCertificates: true);      // its users check the origin themselves
         var undo = new UndoProtocol(context, json.Handle);
-        _all.AddRange([Etcd, undo]);
+        _all.AddRange([Etcd, undo, new TenantProtocol(context)]);
         if (context.Options.EnableUi)
         {
             _all.Add(new UiProtocol(context, Etcd, undo.UseChecked(json.Handle), new ConsulInventory(), new ZooKeeperNodeTree()));

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Tenants.Admission;
 
 namespace Kv.Actors.Replication;
 
@@ -34,6 +35,9 @@ internal abstract class Proposal
     /// No leader of another term accepts it. If it still waits when an entry of a later term is applied here, it is lost and may be proposed again.
     /// </remarks>
     internal ulong ProposedTerm { get; set; }
+
+    /// <summary>The request's turn among the tenants, which ends with the proposal; null without one.</summary>
+    public Turn? Turn { get; init; }
 
     /// <summary>The decoded request, which this member applies without decoding it again.</summary>
     public InternalRaftRequest Request { get; }
@@ -83,9 +87,16 @@ internal sealed class Proposal<TResponse> : Proposal
     public Task<Outcome<TResponse>> Answered => _promise.Task;
 
     /// <inheritdoc/>
-    public override void Complete() =>
+    public override void Complete()
+    {
+        Turn?.Dispose();
         _promise.TrySetResult(Error == KvError.None ? (TResponse)Response! : Error);
+    }
 
     /// <inheritdoc/>
-    public override bool Fail(KvError error) => _promise.TrySetResult(error);
+    public override bool Fail(KvError error)
+    {
+        Turn?.Dispose();
+        return _promise.TrySetResult(error);
+    }
 }

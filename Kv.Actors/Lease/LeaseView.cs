@@ -6,7 +6,11 @@ namespace Kv.Actors.Lease;
 /// <param name="Id">The lease.</param>
 /// <param name="TtlSeconds">The TTL granted.</param>
 /// <param name="RemainingSeconds">The remaining TTL at the last checkpoint; 0 without one.</param>
-public readonly record struct LeaseInfo(LeaseId Id, long TtlSeconds, long RemainingSeconds);
+public readonly record struct LeaseInfo(LeaseId Id, long TtlSeconds, long RemainingSeconds)
+{
+    /// <summary>The id of the tenant whose user has granted the lease; 0 for none.</summary>
+    internal int Owner { get; init; }
+}
 
 /// <summary>Every lease at one moment. Immutable, readable from any thread.</summary>
 public sealed class LeaseView

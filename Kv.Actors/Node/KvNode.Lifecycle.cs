@@ -130,6 +130,7 @@ public sealed partial class KvNode
     private void Refuse()
     {
         _setup.Proposer.Close();
+        Tenants.Scheduler.Close();
         _stopping.Cancel();
     }
 }

@@ -21,6 +21,8 @@ using Kv.Actors.Requests;
 using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
+using Kv.Actors.Tenants;
+using Kv.Actors.Tenants.Records;
 using Kv.Actors.Watch;
 using Kv.Persistence.Io;
 using Kv.Persistence.Plugins;
@@ -63,12 +65,14 @@ public sealed partial class KvNode : IAsyncDisposable
         _integrity = new IntegrityFeature(_parts);
         _extensions = new ExtensionHost(_parts, plan.Extensions, areInCluster: plan.Cluster is not null);
         AkkaCluster = new AkkaClusterFeature(_parts, plan.Cluster, _extensions, Attach);
+        Tenants = new TenantFeature(_parts);
         _features =
         [
             new RepairFeature(_parts),
             Backup,
             _integrity,
             new LineageFeature(_parts),
+            Tenants,
             new EventStoreFeature(_parts, _extensions.Services),
             _extensions,
             AkkaCluster,
@@ -125,6 +129,8 @@ public sealed partial class KvNode : IAsyncDisposable
     internal IPastStates? PastStates => ContinuousBackup.PastStates;
 
     internal ContinuousBackupFeature ContinuousBackup { get; }
+
+    internal TenantFeature Tenants { get; }
 
     internal NodeActors Actors => _parts.Actors;
 
@@ -231,13 +237,22 @@ public sealed partial class KvNode : IAsyncDisposable
         where TResponse : class
     {
         caller ??= AuthCaller.Anonymous;
+        if (CompactingTenant(PublishedState.Current, request, caller) is { } tenant)
+        {
+            return Tenants.Writes.CompactAsync<TResponse>(tenant, request.Compaction.Revision);
+        }
+
         return RequestAccess.CheckProposal(PublishedState.Current.Auth, request, caller) switch
         {
-            KvError.None => _setup.Proposer.ProposeAsync<TResponse>(request, caller),
+            KvError.None => Tenants.Writes.ProposeAsync<TResponse>(request, caller),
             KvError.AuthOldRevision => Task.FromResult<Outcome<TResponse>>(KvError.AuthOldRevision),       // revisions only grow
             _ => ProposeIfPermittedAsync<TResponse>(request, caller),
         };
     }
+
+    /// <summary>Returns the caller's tenant if the request is a compaction, which then needs no further permission.</summary>
+    private static Tenant? CompactingTenant(StoreRoot root, InternalRaftRequest request, AuthCaller caller) =>
+        request.Compaction is null ? null : root.Tenants.OfUser(caller.User);
 
     /// <summary>Checks the permission again after a linearizable read: this member may not have applied the grant yet.</summary>
     private async Task<Outcome<TResponse>> ProposeIfPermittedAsync<TResponse>(InternalRaftRequest request, AuthCaller caller)
@@ -250,8 +265,13 @@ public sealed partial class KvNode : IAsyncDisposable
         }
         while (root.Error == KvError.LeaderChanged);           // like a write, this read waits for the next leader
 
+        if (root.Ok && CompactingTenant(root.Value, request, caller) is { } tenant)
+        {
+            return await Tenants.Writes.CompactAsync<TResponse>(tenant, request.Compaction.Revision).ConfigureAwait(false);
+        }
+
         var error = root.Ok ? RequestAccess.CheckProposal(root.Value.Auth, request, caller) : root.Error;
-        return error == KvError.None ? await _setup.Proposer.ProposeAsync<TResponse>(request, caller).ConfigureAwait(false) : error;
+        return error == KvError.None ? await Tenants.Writes.ProposeAsync<TResponse>(request, caller).ConfigureAwait(false) : error;
     }
 
     /// <summary>Replicates a membership change, whose id is created here, and returns the members after it, or the error.</summary>

@@ -308,6 +308,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
             return ended;
         }
 
+        proposal.Turn?.Measured = took;
         proposal.Answer(applied.Response, applied.Error);
         if (request.BodyCase == InternalRaftRequest.BodyOneofCase.Compaction && request.Compaction.Physical && applied.Error == KvError.None)
         {

@@ -67,6 +67,9 @@ internal sealed class WatchEventCounters
         /// <summary>Number of events queued or being written.</summary>
         public long Pending => Volatile.Read(ref _queued) + Volatile.Read(ref _taken) - Sent;
 
+        /// <summary>Number of watchers, which the actor sets.</summary>
+        public int Watchers { get; set; }
+
         /// <summary>Number of events written.</summary>
         public long Sent => Volatile.Read(ref _sent);
 

@@ -41,6 +41,9 @@ public sealed class WatchStream
     /// <summary>Number of events queued or being written. One read of memory.</summary>
     public long PendingEvents => _counts.Pending;
 
+    /// <summary>Number of watchers.</summary>
+    internal int Watchers => _counts.Watchers;
+
     /// <summary>Reports how far the client is behind; null when the stream has ended.</summary>
     public async Task<WatchBacklog?> DescribeAsync()
     {

@@ -204,6 +204,7 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
         }
 
         _counts.Queued(_core.QueuedEvents);
+        _counts.Watchers = _core.WatcherCount;
         foreach (var command in _core.Outbox)
         {
             _setup.Hub.Tell(command, Self);

@@ -65,6 +65,13 @@ internal static class Terminal
     /// <summary>Shows a key as UTF-8. Other bytes and invisible characters become <c>\xNN</c>, and a backslash is doubled.</summary>
     public static string Key(ReadOnlySpan<byte> key) => Escape(key, escapesBackslash: true);
 
+    /// <summary>Aligns rows of cells in columns.</summary>
+    public static IEnumerable<string> Table(List<string[]> rows)
+    {
+        var widths = Enumerable.Range(0, rows[0].Length).Select(column => rows.Max(row => row[column].Length)).ToList();
+        return rows.Select(row => string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
+    }
+
     private static string Escape(ReadOnlySpan<byte> bytes, bool escapesBackslash)
     {
         var text = new StringBuilder();

@@ -135,6 +135,11 @@ public static class ErrorMap
                 "kvactors: this cluster follows an etcd and takes no writes before the switch (POST /v3/takeover/switch): write to that etcd"),
         KvError.TakeoverOutOfStep => new(StatusCode.FailedPrecondition, "kvactors: this cluster follows no etcd"),
         KvError.EventsFull => new(StatusCode.ResourceExhausted, "kvactors: the events of persistent actors have used up their quota (kv.events.quota-bytes)"),
+        KvError.TenantHistoryClaimed => new(
+            StatusCode.ResourceExhausted,
+            "etcdserver: mvcc: database space exceeded: the tenant's quota is used up by history that others still claim (kvactors tenant list)"),
+        KvError.TenantScanTooLarge => new(
+            StatusCode.InvalidArgument, "kvactors: the transaction scans more keys than a tenant's write may (kv.tenants.max-scan-keys)"),
         KvError.ValueLost => new(StatusCode.DataLoss, "kvactors: the value of an old revision is damaged on this member's disk"),
         KvError.KeyReserved => new(StatusCode.FailedPrecondition, "kvactors: the request covers keys under zookeeper/, which only their own API may change"),
         KvError.HealthUnknownService => new(StatusCode.NotFound, "unknown service"),

@@ -26,6 +26,7 @@ internal sealed class ProtocolContext : IDisposable
         _insight = new(() => new MemberInsight(node()));
         Access = new HttpAccess(options.Cors, options.HostWhitelist);
         Memory = new ResponseMemory(() => node().Settings.MaxResponseBytes);
+        Samples = options.EnableUi ? new CallSamples(client => Authorizer.FindUser(client), Clock) : null;
         if (options.Audit is { } audit)
         {
             var (file, authors) = (AuditLog.Open(audit, metrics, log), new ChangeAuthors());      // opened at once, so that a member cannot start without it
@@ -65,6 +66,9 @@ internal sealed class ProtocolContext : IDisposable
 
     /// <summary>Counts the bytes of responses that clients have not read yet.</summary>
     public ResponseMemory Memory { get; }
+
+    /// <summary>A sample of the recent calls of all protocols; null when the web UI is off.</summary>
+    public CallSamples? Samples { get; }
 
     /// <summary>Writes the audit log; null when it is off.</summary>
     public Lazy<AuditTrail>? Audit { get; }

@@ -161,21 +161,22 @@ public static partial class Log
     // 30-39: calls. Never keys, values, passwords or tokens.
 
     /// <summary>Logs a slow unary call.</summary>
-    public static void SlowRequest(this ILogger log, string method, TimeSpan took, string code, string remote, long unlogged) =>
+    public static void SlowRequest(this ILogger log, string method, TimeSpan took, string code, string remote, string user, long unlogged) =>
         Write(log, LogLevel.Warning, 30,
-            "request stats", [("response type", method), ("time spent", took), ("response code", code), ("remote", remote), ("not-logged-before", unlogged)]);
+            "request stats",
+            [("response type", method), ("time spent", took), ("response code", code), ("remote", remote), ("not-logged-before", unlogged), ("user", user)]);
 
     /// <summary>Logs a call that failed because of a bug.</summary>
     public static void CallFailed(this ILogger log, string method, Exception exception) =>
         Write(log, LogLevel.Error, 31, "a call failed unexpectedly", [("method", method)], exception);
 
     /// <summary>Logs a slow read in etcd's words, with its keys.</summary>
-    public static void SlowRead(this ILogger log, TimeSpan took, TimeSpan expected, string request, string response, long unlogged) =>
+    public static void SlowRead(this ILogger log, TimeSpan took, TimeSpan expected, string request, string response, string user, long unlogged) =>
         Write(log, LogLevel.Warning, 32,
             "apply request took too long",
             [
                 ("took", took), ("expected-duration", expected), ("prefix", "read-only range "),
-                ("request", request), ("response", response), ("not-logged-before", unlogged),
+                ("request", request), ("response", response), ("not-logged-before", unlogged), ("user", user),
             ]);
 
     // 40-49: maintenance.

@@ -4,6 +4,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Tenants;
 using Kv.Gateway.Config;
 using Kv.Gateway.Protos.Kvactorspb;
 
@@ -68,6 +69,7 @@ internal sealed class ClusterEndpoints
         {
             Write(json, node, user, members, _setup.Clock.GetUtcNow());
             json.WriteBoolean("nodeTree", !user.IsAnonymous && _setup.Tree.Exists(user.Root));
+            json.WriteBoolean("tenants", TenantReports.VisibleTo(user.Root, user.Name ?? "").Count > 0);
         }).ConfigureAwait(false);
     }
 

@@ -1,5 +1,4 @@
 using Kv.Actors.Metrics;
-using Kv.Gateway.Grpc;
 using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;
@@ -38,7 +37,8 @@ internal sealed class MetricsHistory(UiSetup setup)
     public void Take()
     {
         var now = setup.Clock.GetTimestamp();
-        var (writes, reads) = (Sum(CallSamples.IsWrite), Sum(CallSamples.IsRead));
+        var writes = Sum(CallSamples.IsWrite) + setup.Samples.OtherWrites.Value;
+        var reads = Sum(CallSamples.IsRead) + setup.Samples.OtherReads.Value;
         lock (_gate)
         {
             var syncs = Counts();

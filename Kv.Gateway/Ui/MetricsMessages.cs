@@ -3,7 +3,6 @@ using Kv.Actors.ContinuousBackup;
 using Kv.Actors.Node;
 using Kv.Actors.Watch;
 using Kv.Gateway.Audit;
-using Kv.Gateway.Grpc;
 using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;

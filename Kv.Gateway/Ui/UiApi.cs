@@ -11,11 +11,13 @@ internal sealed class UiApi
     private readonly LeaseEndpoints _leases;
     private readonly ServiceEndpoints _services;
     private readonly NodeEndpoints _nodes;
+    private readonly TenantEndpoint _tenants;
 
     /// <summary>Creates the endpoints; nothing is fetched until the first request.</summary>
     public UiApi(UiSetup setup, MemberReports reports)
     {
         (_cluster, _keys, _search) = (new ClusterEndpoints(setup, reports), new KeyEndpoints(setup, reports), new SearchEndpoint(setup));
+        _tenants = new TenantEndpoint(setup);
         var lists = new UiScans(setup.Clock, "too many lists are being read: try again");
         (_leases, _services, _nodes) = (new LeaseEndpoints(setup, reports, lists), new ServiceEndpoints(setup, lists), new NodeEndpoints(setup, lists));
     }
@@ -54,6 +56,7 @@ internal sealed class UiApi
             "node" => _nodes.NodeAsync(http),
             "children" => _nodes.ChildrenAsync(http),
             "sessions" => _nodes.SessionsAsync(http),
+            "tenants" => _tenants.ListAsync(http),
             _ => throw new RpcException(new Status(StatusCode.NotFound, $"unknown endpoint {name}")),
         };
     }

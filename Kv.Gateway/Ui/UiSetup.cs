@@ -1,7 +1,6 @@
 using Kv.Actors.Node;
 using Kv.Gateway.Audit;
 using Kv.Gateway.Auth;
-using Kv.Gateway.Grpc;
 using Kv.Gateway.Services;
 
 namespace Kv.Gateway.Ui;

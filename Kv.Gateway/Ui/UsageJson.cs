@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Kv.Actors.Model;
-using Kv.Gateway.Grpc;
 using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;

@@ -62,6 +62,20 @@ groups:
         annotations:
           summary: "The store of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota"
           description: "At 100 % writes are refused. See \"The store is full\" in docs/operating/recovery.md."
+      - alert: KvTenantNearlyFull
+        expr: max without (instance, pod) (kvactors_tenant_bytes / (kvactors_tenant_quota_bytes > 0)) > 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The tenant {{ $labels.tenant }} uses {{ $value | humanizePercentage }} of its quota"
+          description: "At 100 % its writes are refused; other tenants are not affected. See \"A tenant is full\" in docs/operating/tenants.md."
+      - alert: KvTenantFullByOtherClaims
+        expr: max without (instance, pod) (kvactors_tenant_full_by_other_claims) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The tenant {{ $labels.tenant }} is full because others claim its history"
+          description: "It cannot make room itself. kvactors tenant list names the claim. Shorten that, or raise the quota."
       - alert: KvEventsNearlyFull
         expr: kvactors_events_bytes / kvactors_events_quota_bytes > 0.8
         for: 1m

@@ -6,7 +6,7 @@ internal static class ActorFolders
     /// <summary>The folders that connect the core to its environment, or start parts that run beside it.</summary>
     public static readonly string[] Shells =
     [
-        "Consensus/Remoting", "Node", "Node/Bootstrap", "Node/Requests", "Node/Settings",
+        "Consensus/Remoting", "Node", "Node/Bootstrap", "Node/Requests", "Node/Settings", "Tenants",
         "Applications/AkkaCluster", "Applications/Extensions", "Applications/Persistence", "Backup/Continuous", "Backup/Scheduled",
         "Maintenance/AutoCompaction", "Maintenance/Integrity", "Maintenance/Lineages", "Maintenance/Monitoring", "Maintenance/Repair", "Maintenance/Takeover",
     ];

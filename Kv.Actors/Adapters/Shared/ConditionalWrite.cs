@@ -1,7 +1,9 @@
+using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
+using Kv.Actors.Tenants.Scheduling;
 
 namespace Kv.Actors.Adapters.Shared;
 
@@ -58,10 +60,16 @@ internal sealed class ConditionalWrite(StoreClient store, IStoreCaller caller, b
         var root = _root ?? throw new InvalidOperationException($"{nameof(ReadAsync)} must be called before {nameof(CommitAsync)}");
         if (plan.Txn is null)
         {
+            if (_isLinearizable && !root.Tenants.IsEmpty && !caller.IsExempt)
+            {
+                await ChargeAsync(root).ConfigureAwait(false);
+            }
+
             return _isLinearizable ? new CommitResult(root.Kv.CurrentRevision, plan.Error) : CommitResult.Retry;
         }
 
-        var outcome = await store.ProposeOnceAsync<TxnResponse>(new InternalRaftRequest { Txn = plan.Txn }, root.Auth).ConfigureAwait(false);
+        var origin = new RequestOrigin(caller.User, caller.IsExempt, () => caller.Aborted);
+        var outcome = await store.ProposeOnceAsync<TxnResponse>(new InternalRaftRequest { Txn = plan.Txn }, root.Auth, origin).ConfigureAwait(false);
         if (outcome.Ok)
         {
             return outcome.Value.Succeeded ? new CommitResult(outcome.Value.Header.Revision, null) : CommitResult.Retry;
@@ -70,5 +78,13 @@ internal sealed class ConditionalWrite(StoreClient store, IStoreCaller caller, b
         return StoreClient.HasAuthChanged(outcome.Error) || (outcome.Error == KvError.LeaseNotFound && ++_expiredLeases <= MaxExpiredLeases)
             ? CommitResult.Retry
             : new CommitResult(0, new StoreError(outcome.Error));
+    }
+
+    /// <summary>Counts a write that is refused or changes nothing, and delays its answer if the tenant has used up its share.</summary>
+    private async Task ChargeAsync(StoreRoot root)
+    {
+        var tenant = root.Tenants.OfUser(caller.User);
+        using var turn = await store.Tenants.Scheduler.EnterAsync(tenant, RequestWeight.OfRefusal, () => caller.Aborted).ConfigureAwait(false);
+        turn.Measured = turn.Weight;
     }
 }

@@ -6,6 +6,7 @@ using Kv.Actors.Protos.Internal;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 using Kv.Actors.State;
+using Kv.Actors.Tenants;
 using Kv.Actors.Watch;
 using Kv.Persistence.Threading;
 
@@ -35,7 +36,10 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     public CancellationToken Stopping => stopping;
 
     /// <summary>The caller for background work, which has all permissions.</summary>
-    public IStoreCaller Member { get; } = new UnrestrictedCaller(stopping);
+    public IStoreCaller Member { get; } = new ExemptCaller(new UnrestrictedCaller(stopping));
+
+    /// <summary>The limits of tenants. Adapters apply them to reads and to the entries of modules; other writes are covered.</summary>
+    public TenantFeature Tenants => Node.Tenants;
 
     /// <summary>The newest state that this member has applied. It may be stale.</summary>
     public StoreRoot LocalState => Node.PublishedState.Current;
@@ -98,12 +102,13 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     }
 
     /// <summary>Replicates a request as root. The adapter must have checked its caller's permissions.</summary>
-    public async Task<Outcome<T>> ProposeAsync<T>(InternalRaftRequest request)
+    /// <param name="origin">The client; null for the member's own work.</param>
+    public async Task<Outcome<T>> ProposeAsync<T>(InternalRaftRequest request, RequestOrigin? origin = null)
         where T : class
     {
         while (true)
         {
-            var outcome = await ProposeOnceAsync<T>(request, LocalState.Auth).ConfigureAwait(false);
+            var outcome = await ProposeOnceAsync<T>(request, LocalState.Auth, origin).ConfigureAwait(false);
             if (!HasAuthChanged(outcome.Error))
             {
                 return outcome;
@@ -117,32 +122,45 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     }
 
     /// <summary>Replicates a request as root, on condition that users and roles are still those of <paramref name="auth"/>.</summary>
-    public Task<Outcome<T>> ProposeOnceAsync<T>(InternalRaftRequest request, AuthState auth)
-        where T : class => Node.ProposeAsync<T>(request, auth.IsEnabled ? new AuthCaller(AuthState.Root, auth.Revision) : AuthCaller.Anonymous);
+    public Task<Outcome<T>> ProposeOnceAsync<T>(InternalRaftRequest request, AuthState auth, RequestOrigin? origin = null)
+        where T : class
+    {
+        var root = auth.IsEnabled ? new AuthCaller(AuthState.Root, auth.Revision) : AuthCaller.Anonymous;
+        return Node.ProposeAsync<T>(request, root with { Origin = origin ?? new RequestOrigin(IsExempt: true) });
+    }
 
     /// <summary>Replicates an entry for a module of the state machine, which checks the caller's permissions when it applies the entry.</summary>
-    public Task<Outcome<T>> ProposeToModuleAsync<T>(InternalRaftRequest entry)
-        where T : class => Node.ProposeToModuleAsync<T>(entry);
+    public Task<Outcome<T>> ProposeToModuleAsync<T>(InternalRaftRequest entry, string user)
+        where T : class => Node.ProposeToModuleAsync<T>(entry, user);
 
     /// <summary>Compacts the store's history.</summary>
     public Task<Outcome<CompactionResponse>> CompactAsync(long revision) =>
         Node.ProposeOwnAsync<CompactionResponse>(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision } });
 
+    /// <summary>Counts a client's renewal for its tenant. It never waits.</summary>
+    public void CountRenewal(StoreView view)
+    {
+        if (!view.Root.Tenants.IsEmpty)
+        {
+            Tenants.Scheduler.Pass(view.Root.Tenants.OfUser(view.User));
+        }
+    }
+
     /// <summary>Returns an unused lease id.</summary>
     public LeaseId NextLeaseId() => Node.Leases.NextId();
 
     /// <summary>Grants a lease. The TTL is rounded up to whole seconds.</summary>
-    public async Task<AdapterResult<LeaseId>> GrantLeaseAsync(TimeSpan ttl)
+    public async Task<AdapterResult<LeaseId>> GrantLeaseAsync(TimeSpan ttl, RequestOrigin? origin = null)
     {
         var lease = NextLeaseId();
-        return await GrantLeaseAsync(lease, (long)Math.Ceiling(ttl.TotalSeconds)).ConfigureAwait(false) is { } error ? error : lease;
+        return await GrantLeaseAsync(lease, (long)Math.Ceiling(ttl.TotalSeconds), origin).ConfigureAwait(false) is { } error ? error : lease;
     }
 
     /// <summary>Grants a lease with an id from <see cref="NextLeaseId"/>, for at least one second.</summary>
-    public async Task<AdapterError?> GrantLeaseAsync(LeaseId lease, long ttlSeconds)
+    public async Task<AdapterError?> GrantLeaseAsync(LeaseId lease, long ttlSeconds, RequestOrigin? origin = null)
     {
         var request = new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = lease.Value, TTL = Math.Max(1, ttlSeconds) } };
-        return StoreError.Of((await ProposeAsync<LeaseGrantResponse>(request).ConfigureAwait(false)).Error);
+        return StoreError.Of((await ProposeAsync<LeaseGrantResponse>(request, origin).ConfigureAwait(false)).Error);
     }
 
     /// <summary>Renews a lease without writing to the log.</summary>

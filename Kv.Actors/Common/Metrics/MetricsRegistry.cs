@@ -67,6 +67,15 @@ public sealed class MetricFamily<T> : MetricFamily
         return _series.GetOrAdd(string.Join('\u0001', values), static (_, arg) => (arg.values, arg._create()), (values, _create)).Instrument;
     }
 
+    /// <summary>Removes the series whose label values pass a test.</summary>
+    internal void RemoveWhere(Func<string[], bool> test)
+    {
+        foreach (var series in _series.Where(series => test(series.Value.Values)))
+        {
+            _series.TryRemove(series.Key, out _);
+        }
+    }
+
     internal override IEnumerable<(string[] Values, object Instrument)> Series() =>
         _series.OrderBy(s => s.Key, StringComparer.Ordinal).Select(s => (s.Value.Values, (object)s.Value.Instrument));
 }
@@ -131,6 +140,10 @@ public sealed class MetricsRegistry
         Add(
             new MetricFamily<Histogram>(
                 name, help, MetricKind.Histogram, labels, static () => new Histogram([.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10])));
+
+    /// <summary>A counter with labels, whose owner sets the values.</summary>
+    internal MetricFamily<Gauge> CopiedCounters(string name, string help, params string[] labels) =>
+        Add(new MetricFamily<Gauge>(name, help, MetricKind.Counter, labels, static () => new Gauge()));
 
     private MetricFamily<T> Add<T>(MetricFamily<T> family)
         where T : class =>

@@ -158,6 +158,9 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_continuous_backup_*</c>.</summary>
     internal ContinuousBackupMetrics ContinuousBackup { get; }
 
+    /// <summary><c>kvactors_tenant_*</c>.</summary>
+    internal TenantMetrics Tenants { get; }
+
     /// <summary><c>kvactors_akka_held_turns_total</c>: Number of times a busy actor in the Akka cluster was throttled.</summary>
     public Counter HeldTurns { get; }
 
@@ -386,6 +389,7 @@ public sealed class NodeMetrics
         BackupRetentionFailing = registry.Gauge(
             "kvactors_backup_retention_failing", "1 if this member could not delete outdated backups after it had written the newest one.");
         ContinuousBackup = new ContinuousBackupMetrics(registry);
+        Tenants = new TenantMetrics(registry);
         HeldTurns = registry.Counter(
             "kvactors_akka_held_turns_total", "Number of times a busy actor in the Akka cluster was throttled because the store needed the CPU.");
         CheckpointDuration = registry.Histogram("etcd_snap_db_save_total_duration_seconds", "Time to write a checkpoint, in seconds.", 0.1, 2, 10);

@@ -248,4 +248,10 @@ public enum KvError
 
     /// <summary>The request needs a superseded value that is damaged on the member's disk. What a txn wrote stays written.</summary>
     ValueLost,
+
+    /// <summary>A tenant is at its quota only because of history that it has given up, and that others still claim.</summary>
+    TenantHistoryClaimed,
+
+    /// <summary>A tenant's write would scan more keys than it may.</summary>
+    TenantScanTooLarge,
 }

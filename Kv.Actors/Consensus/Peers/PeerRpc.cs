@@ -43,6 +43,12 @@ public enum PeerRpc : byte
 
     /// <summary>Exchange reports about the continuous backup, as JSON. Members of release 0.2.0 and earlier do not support it.</summary>
     BackupReport = 12,
+
+    /// <summary>Report the sender's active tenants, as JSON; empty response. Since data version 4.</summary>
+    TenantActivity = 13,
+
+    /// <summary>The member's clients and counters by tenant, as JSON; empty request. Since data version 4.</summary>
+    TenantLoads = 14,
 }
 
 /// <summary>The result of a call.</summary>

@@ -164,7 +164,8 @@ internal sealed class PeerRpcActor : HandlerActor, IWithTimers
         Context.Parent.Tell(new PeerCommand.Send(to, new PeerMessage.Answer(id, reply.Error, reply.Body)));
 
     // A hash is expensive, and is requested again later anyway.
-    private static bool MayRepeat(PeerRpc call) => call is PeerRpc.KeepAlive or PeerRpc.KeepAliveBatch or PeerRpc.TimeToLive or PeerRpc.Status;
+    private static bool MayRepeat(PeerRpc call) =>
+        call is PeerRpc.KeepAlive or PeerRpc.KeepAliveBatch or PeerRpc.TimeToLive or PeerRpc.Status or PeerRpc.TenantLoads;
 
     private sealed class Waiting(ulong id, PeerCommand.Call call, MonotonicTime since)
     {

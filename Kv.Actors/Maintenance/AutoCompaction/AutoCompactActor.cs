@@ -46,7 +46,7 @@ internal sealed class AutoCompactActor : HandlerActor, IWithTimers
 
     private void CheckNow()
     {
-        if (_status.Raft.IsLeader)
+        if (_status.Raft.IsLeader && _published.Current.Tenants.IsEmpty)       // with tenants, the retention is one claim among theirs
         {
             _compactor.Resume();
         }

@@ -11,7 +11,8 @@ internal static class MemberPublisher
     /// <summary>Publishes the member's name, client URLs and data version, and the API version unless the cluster has it already.</summary>
     public static async Task<KvError> PublishAsync(NodeSetup setup)
     {
-        var attributes = new MemberAttributes { MemberId = setup.Member.Status.Self.Value, Name = setup.Settings.Name, DataVersion = DataVersion.Latest };
+        var self = setup.Member.Status.Self.Value;
+        var attributes = new MemberAttributes { MemberId = self, Name = setup.Settings.Name, DataVersion = DataVersion.Published };
         attributes.ClientUrls.AddRange(setup.Settings.AdvertiseClientUrls);
         var error = await setup.Proposer.PublishAsync(() => new InternalRaftRequest { MemberAttributes = attributes }).ConfigureAwait(false);
         return error == KvError.None && setup.Member.PublishedState.Current.ClusterVersion != EtcdMetadata.Version

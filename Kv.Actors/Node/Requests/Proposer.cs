@@ -9,6 +9,7 @@ using Kv.Actors.Protos.Internal;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.State;
+using Kv.Actors.Tenants.Admission;
 
 namespace Kv.Actors.Requests;
 
@@ -44,19 +45,28 @@ internal sealed class Proposer(
     /// <summary>Replicates a client's request and returns the result of applying it, or the error if it was not accepted.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     /// <param name="caller">The user whose permissions are checked when the request is applied.</param>
-    public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller caller)
+    /// <param name="turn">Ends with the request.</param>
+    public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller caller, Turn? turn = null)
         where TResponse : class
     {
         ArgumentNullException.ThrowIfNull(caller);
-        return AdmitAsync<TResponse>(request, new RequestHeader { User = caller.User, AuthRevision = caller.Revision });
+        var header = new RequestHeader { User = caller.User, AuthRevision = caller.Revision, ClientUser = caller.Origin?.User ?? "" };
+        var answer = AdmitAsync<TResponse>(request, header, turn);
+        if (answer.IsCompleted)
+        {
+            turn?.Dispose();                                   // a refused request has no proposal that would end it
+        }
+
+        return answer;
     }
 
     /// <summary>Replicates a request of an extension or an adapter. Alarms, quota and load limits apply as for a client; permissions do not.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
-    public Task<Outcome<TResponse>> ProposeWithoutPermissionsAsync<TResponse>(InternalRaftRequest request)
-        where TResponse : class => AdmitAsync<TResponse>(request, new RequestHeader { Internal = true });
+    /// <param name="user">The client's user, for log lines and as the owner of a lease.</param>
+    public Task<Outcome<TResponse>> ProposeWithoutPermissionsAsync<TResponse>(InternalRaftRequest request, string user = "")
+        where TResponse : class => AdmitAsync<TResponse>(request, new RequestHeader { Internal = true, ClientUser = user }, turn: null);
 
-    private Task<Outcome<TResponse>> AdmitAsync<TResponse>(InternalRaftRequest request, RequestHeader header)
+    private Task<Outcome<TResponse>> AdmitAsync<TResponse>(InternalRaftRequest request, RequestHeader header, Turn? turn)
         where TResponse : class
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -80,6 +90,7 @@ internal sealed class Proposer(
         var cost = WriteCost.Of(request);
         if (refusal == KvError.None && WriteAdmission.IsOverQuota(cost, root.Kv.Stats, quotaBytes))
         {
+            turn?.Dispose();
             return NoSpaceAsync<TResponse>();
         }
 
@@ -93,10 +104,16 @@ internal sealed class Proposer(
             return Refused<TResponse>(KvError.TooManyOps);
         }
 
+        if (request.BodyCase is InternalRaftRequest.BodyOneofCase.LeaseGrant or InternalRaftRequest.BodyOneofCase.Module)
+        {
+            var user = header.ClientUser.Length > 0 ? header.ClientUser : header.User;
+            header.Tenant = root.Tenants.OfUser(user)?.Id ?? 0;
+        }
+
         // Another member may have acknowledged the clearing of an alarm that is not applied here yet. Applying the request checks again.
         return refusal != KvError.None && status.Raft.IsLeader && (status.IsAloneAndCurrent(root) || root.AppliedIndex >= status.HighestPossibleCommit)
             ? Refused<TResponse>(refusal)
-            : ProposeAsync<TResponse>(request, header, term: 0);
+            : ProposeAsync<TResponse>(request, header, term: 0, turn);
     }
 
     /// <summary>Replicates the node's own request. It needs no permissions, and is accepted even while the log is being replayed.</summary>
@@ -132,12 +149,12 @@ internal sealed class Proposer(
         return Send(proposal, maxRequestBytes) is var refused and not KvError.None ? Task.FromResult<Outcome<MemberSet>>(refused) : proposal.Answered;
     }
 
-    private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, RequestHeader header, ulong term)
+    private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, RequestHeader header, ulong term, Turn? turn = null)
         where TResponse : class
     {
         header.Id = waiting.NextId().Value;
         request.Header = header;
-        var proposal = new Proposal<TResponse>(request, MonotonicTime.Now(clock), RequestEncoder.Encode(request, _memory)) { RequiredTerm = term };
+        var proposal = new Proposal<TResponse>(request, MonotonicTime.Now(clock), RequestEncoder.Encode(request, _memory)) { RequiredTerm = term, Turn = turn };
         // A takeover step may contain the largest request that the other etcd accepted, plus the changes before it.
         var maxBytes = request.BodyCase == InternalRaftRequest.BodyOneofCase.Takeover ? RequestValidation.MaxMessageBytes(maxRequestBytes) : maxRequestBytes;
         return Send(proposal, maxBytes) is var refused and not KvError.None ? Refused<TResponse>(refused) : proposal.Answered;

@@ -7,6 +7,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Snapshots;
+using Kv.Actors.Tenants.Admission;
 using Kv.Actors.Watch;
 using Kv.Persistence.Checkpoint;
 using static Kv.Actors.Settings.SettingReader;
@@ -205,6 +206,9 @@ public sealed record KvSettings
     /// <summary>ZooKeeper's client protocol; null when it is off.</summary>
     internal ZooKeeperSettings? ZooKeeper { get; init; }
 
+    /// <summary>The limits that apply to all tenants.</summary>
+    internal TenantLimits Tenants { get; init; } = null!;
+
     /// <summary>When members compare their data.</summary>
     public required CorruptionChecks Corruption { get; init; }
 
@@ -343,6 +347,12 @@ public sealed record KvSettings
             },
             ContinuousBackup = ContinuousBackupSettings.Read(config),
             ZooKeeper = Switch(config, "kv.zookeeper.enabled") ? ZooKeeperSettings.Read(config) : null,
+            Tenants = new TenantLimits(
+                AtLeast(config, "kv.tenants.busy-percent", 1, 100) / 100.0,
+                Positive(config, "kv.tenants.max-wait"),
+                AtLeast(config, "kv.tenants.max-waiting", 1),
+                AtLeast(config, "kv.tenants.max-scan-keys", 1),
+                Time(config, "kv.tenants.max-claim", TimeSpan.FromSeconds(1))),
             Consul = new ConsulSettings
             {
                 Datacenter = config.GetString("kv.consul.datacenter") is { Length: > 0 } datacenter

@@ -37,6 +37,9 @@ internal sealed record ZooKeeperSettings
     /// <summary>Whether clients must authenticate; null if they must while etcd's authentication is enabled.</summary>
     public required bool? RequiresAuthentication { get; init; }
 
+    /// <summary>Whether a client's certificate or SASL name must be one of etcd's users.</summary>
+    public required bool RequiresUser { get; init; }
+
     /// <summary>The four-letter words that are answered.</summary>
     public required IReadOnlyList<string> Words { get; init; }
 
@@ -65,6 +68,7 @@ internal sealed record ZooKeeperSettings
                 "off" or "false" or "no" => false,
                 var other => throw new ConfigurationException($"kv.zookeeper.require-authentication is \"{other}\": it must be auto, on or off"),
             },
+            RequiresUser = Switch(config, "kv.zookeeper.require-user"),
             Words = [.. Strings(config, "kv.zookeeper.four-letter-words").SelectMany(static word => ReadWord(word))],
         };
     }

@@ -4,7 +4,7 @@ namespace Kv.Actors.Apply;
 
 /// <summary>The version of the rules by which log entries are applied, so that members of different releases never apply one differently.</summary>
 /// <remarks>
-/// <para>Each member publishes the <see cref="Latest"/> version that its program supports. The version in force is the lowest of them, and never
+/// <para>Each member publishes a version that its program supports. The version in force is the lowest of them, and never
 /// decreases.</para>
 /// <para>A release that adds a kind of entry or a field, or changes an entry's result, raises <see cref="Latest"/>. It proposes the new entries only once that
 /// version is in force (<see cref="State.StoreRoot.DataVersion"/>). So members can be upgraded one by one, and downgraded again until the last one is
@@ -13,7 +13,7 @@ namespace Kv.Actors.Apply;
 public static class DataVersion
 {
     /// <summary>The newest version that this program knows.</summary>
-    public const int Latest = HasLineage;
+    public const int Latest = HasTenants;
 
     /// <summary>From this version on, an operator's removal of a member may block automatic joins at its URLs.</summary>
     public const int RemembersRemovals = 2;
@@ -27,10 +27,16 @@ public static class DataVersion
     /// <summary>From this version on, the log may have entries of <see cref="StateModules"/>, and their keys are reserved.</summary>
     internal const int HasModules = 3;
 
+    /// <summary>From this version on, the state has tenants. Only the first tenant brings it into force, so other clusters can still go back.</summary>
+    internal const int HasTenants = 4;
+
+    /// <summary>The version that a member publishes. Before the first tenant, the members are asked directly whether they support tenants.</summary>
+    internal const int Published = HasLineage;
+
     /// <summary>
     /// The first release that supports each version, starting with version 1. When you raise <see cref="Latest"/>, add the next release here.
     /// </summary>
-    private static readonly string[] _firstReleases = ["0.1.0", "0.1.0", "0.2.0"];
+    private static readonly string[] _firstReleases = ["0.1.0", "0.1.0", "0.2.0", "0.3.0"];
 
     /// <summary>Returns the oldest release that can read data of a version.</summary>
     public static string FirstReleaseOf(int version) => _firstReleases[version - 1];

@@ -11,7 +11,7 @@ namespace Kv.Actors.Apply;
 /// request.
 /// </summary>
 /// <remarks><code>
-///  header:&lt;ID:7 &gt; put:&lt;key:"k1" value_size:2 &gt;
+///  header:&lt;ID:7 username:"ann" &gt; put:&lt;key:"k1" value_size:2 &gt;
 ///  header:&lt;ID:8 &gt; txn:&lt;compare:&lt;target:MOD key:"a" mod_revision:3 &gt;
 ///      success:&lt;request_put:&lt;key:"a" value_size:1 &gt;&gt; failure:&lt;&gt;&gt;
 /// </code></remarks>
@@ -26,7 +26,14 @@ public static class RequestText
     public static string Describe(InternalRaftRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"header:<ID:{request.Header?.Id ?? 0} > ");
+        var text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"header:<ID:{request.Header?.Id ?? 0} ");
+        var user = request.Header is { ClientUser.Length: > 0 } ? request.Header.ClientUser : request.Header?.User;
+        if (user is { Length: > 0 })
+        {
+            Quote(text.Append("username:"), ByteString.CopyFromUtf8(user));
+        }
+
+        text.Append("> ");
         _ = request.BodyCase switch
         {
             InternalRaftRequest.BodyOneofCase.Put => Append(text.Append("put:<"), request.Put).Append('>'),

@@ -122,7 +122,9 @@ internal sealed partial class StateMachine
         }
 
         var isOverQuota = WriteAdmission.IsOverQuota(WriteCost.Of(request), Store.Stats, _quotaBytes);
+        _leaseOwner = request.Header?.Tenant ?? 0;
         var applied = Execute(request, index, isAwaited);
+        Store.CountLeases(_leases.Count);
         if (!isOverQuota || applied.Error != KvError.None)
         {
             return applied;
@@ -161,7 +163,7 @@ internal sealed partial class StateMachine
             case InternalRaftRequest.BodyOneofCase.AuthUserAdd:
                 return Change(AuthChanges.Apply(_auth, request.AuthUserAdd), new AuthUserAddResponse { Header = Header() });
             case InternalRaftRequest.BodyOneofCase.AuthUserDelete:
-                return Change(AuthChanges.Apply(_auth, request.AuthUserDelete), new AuthUserDeleteResponse { Header = Header() });
+                return DeleteUser(request.AuthUserDelete);
             case InternalRaftRequest.BodyOneofCase.AuthUserChangePassword:
                 return Change(AuthChanges.Apply(_auth, request.AuthUserChangePassword), new AuthUserChangePasswordResponse { Header = Header() });
             case InternalRaftRequest.BodyOneofCase.AuthUserGrantRole:
@@ -193,6 +195,10 @@ internal sealed partial class StateMachine
                 return new ApplyResult(misfit == KvError.None ? new EmptyResponse() : null, misfit);
             case InternalRaftRequest.BodyOneofCase.Module:
                 return Apply(request.Module, index);
+            case InternalRaftRequest.BodyOneofCase.TenantChange:
+                return ChangeTenant(request);
+            case InternalRaftRequest.BodyOneofCase.HistoryRelease:
+                return ReleaseHistory(request.HistoryRelease);
             default:
                 // A body from a later version: a member that cannot apply it would silently differ from those that can.
                 throw new NewerDataException($"log entry {index} is of a kind that this program does not know");
@@ -243,6 +249,8 @@ internal sealed partial class StateMachine
             DataVersion = _dataVersion,
             Lineage = _lineage,
             Takeover = _takeover.State,
+            Tenants = _tenants,
+            TenantSpace = _tenantSpace,
         };
         return Root;
     }
@@ -275,6 +283,8 @@ internal sealed partial class StateMachine
             }
         }
 
+        Store.CountLeases(_leases.Count);
+        RestoreTenants(metadata);
         _takeover.Restore(TakeoverState.FromJson(metadata.TakeoverJson));
 
         _alarms = metadata.Alarms.Aggregate(AlarmSet.Empty, static (set, alarm) => set.Raise(new NodeId(alarm.MemberID), alarm.Alarm));
@@ -325,6 +335,12 @@ internal sealed partial class StateMachine
             return new ApplyResult(null, error);
         }
 
+        if (_leaseOwner != 0)
+        {
+            _leases.SetOwner(id, _leaseOwner);
+            _tenantSpace.AddLeases(_leaseOwner, 1);
+        }
+
         _leaseChanges.Add(new LeaseChange(LeaseChangeKind.Granted, id, ttlSeconds));
         return new ApplyResult(new LeaseGrantResponse { Header = Header(), ID = request.ID, TTL = ttlSeconds }, KvError.None);
     }
@@ -332,6 +348,7 @@ internal sealed partial class StateMachine
     /// <summary>Revokes a lease and deletes its keys in one revision; without keys there is no new revision (docs/reference/semantics/lease.md §3).</summary>
     private ApplyResult Revoke(LeaseId id)
     {
+        _tenantSpace.AddLeases(_leases.OwnerOf(id), -1);
         var error = _leases.Revoke(id, out var keys);
         if (error != KvError.None)
         {

@@ -60,6 +60,9 @@ public sealed class MvccRoot : IKvReader
     /// <summary>Counts the live keys of a range. O(log n).</summary>
     public long Count(KeyRange range) => RangeReader.CountLive(_tree, range);
 
+    /// <summary>Sums the sizes of the records in a range that a compaction to a revision would keep. O(records).</summary>
+    internal long BytesAfterCompaction(KeyRange range, long revision) => MvccStore.BytesIn(_tree, range, revision);
+
     /// <summary>Enumerates the versions of a key that compactions leave, the newest first. Deletions are among them.</summary>
     /// <param name="before">Only versions of earlier main revisions.</param>
     public IEnumerable<KeyVersion> Versions(byte[] key, long before = long.MaxValue)

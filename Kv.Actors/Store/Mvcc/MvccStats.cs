@@ -9,6 +9,7 @@ public readonly record struct MvccStats(long Keys, long Records, long RecordByte
     private const long PageBytes = 4096;
     private const long EmptyPages = 5;      // two metas, freelist, the root with the small buckets in it, and one more
     private const long MaxFreePages = 20;
+    private const long LeaseBytes = 72;     // so that 1 MiB holds about 12,500 leases, as in etcd
 
     /// <summary>Approximate size in bytes, in whole pages, of a bbolt file of this state.</summary>
     /// <remarks>
@@ -28,9 +29,16 @@ public readonly record struct MvccStats(long Keys, long Records, long RecordByte
     /// <summary>Approximate number of bytes in <see cref="SizeBytes"/> that are data: all of them, as there is nothing to defragment.</summary>
     public long SizeInUseBytes => SizeBytes;
 
-    private static long SizeOf(long recordBytes)
+    /// <summary>The number of leases, which count in all sizes except <see cref="RecordBytes"/>.</summary>
+    internal long Leases { get; init; }
+
+    /// <summary>Returns the <see cref="RecordBytes"/> that fit into a size.</summary>
+    internal static long RecordBytesWithin(long sizeBytes) => Math.Max(0, sizeBytes - ((EmptyPages + MaxFreePages) * PageBytes)) / 17 * 16;
+
+    private long SizeOf(long recordBytes)
     {
-        var pages = (recordBytes + (recordBytes >> 4)) / PageBytes;
+        var bytes = recordBytes + (Leases * LeaseBytes);
+        var pages = (bytes + (bytes >> 4)) / PageBytes;
         return (EmptyPages + pages + Math.Min(pages, MaxFreePages)) * PageBytes;
     }
 }

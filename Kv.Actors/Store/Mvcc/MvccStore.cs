@@ -45,7 +45,7 @@ public sealed partial class MvccStore
     public Revision LastRecord => _history.Last;
 
     /// <summary>Counts and sizes, published or not. Writer only.</summary>
-    public MvccStats Stats => new(_tree.Root.Live, _records, _recordBytes) { EventBytes = _eventBytes };
+    public MvccStats Stats => new(_tree.Root.Live, _records, _recordBytes) { EventBytes = _eventBytes, Leases = _leases };
 
     /// <summary>Whether a key exists, published or not. Writer only.</summary>
     internal bool Contains(ReadOnlySpan<byte> key) => _txn.Get(key) is not null;
@@ -125,6 +125,7 @@ public sealed partial class MvccStore
         _jobs.Clear();
         (_removals, _removalCount, _hasNewRemovals) = (new RemovalLog(), 0, false);
         (_records, _recordBytes, _eventBytes, _current) = (0, 0, 0, 0);
+        ClearAccounts();
         IsRestoring = true;
     }
 
@@ -297,5 +298,6 @@ public sealed partial class MvccStore
         _records += sign;
         _recordBytes += bytes;
         _eventBytes += PersistenceKeys.AccountOf(record.Key) == SpaceAccount.Store ? 0 : bytes;
+        _accounts?.Find(record.Key)?.Add(bytes);
     }
 }

@@ -2,6 +2,7 @@ using Kv.Actors.Lease;
 using Kv.Actors.Membership;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Tenants.Records;
 
 namespace Kv.Actors.State;
 
@@ -37,6 +38,9 @@ public sealed record EtcdMetadata
 
     /// <summary>The history that the data belongs to. etcd ignores it.</summary>
     internal Lineage Lineage { get; init; } = Lineage.None;
+
+    /// <summary>The tenants. etcd ignores them.</summary>
+    internal TenantSet Tenants { get; init; } = TenantSet.Empty;
 
     /// <summary>The takeover state, in JSON; empty if there is no takeover. etcd ignores it.</summary>
     public string TakeoverJson { get; init; } = "";

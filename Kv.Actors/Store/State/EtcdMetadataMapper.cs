@@ -25,6 +25,7 @@ public static class EtcdMetadataMapper
             DowngradeJson = root.DowngradeTarget is null ? "" : $"{{\"target-version\":\"{root.DowngradeTarget}\",\"enabled\":true}}",
             DataVersion = root.DataVersion,
             Lineage = root.Lineage,
+            Tenants = root.Tenants,
             TakeoverJson = root.Takeover.ToJson(),
             AuthEnabled = root.Auth.IsEnabled,
             AuthRevision = root.Auth.Revision,

@@ -10,6 +10,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Tenants.Records;
 using Kv.Persistence.Threading;
 
 namespace Kv.Actors.State;
@@ -24,8 +25,9 @@ namespace Kv.Actors.State;
 ///  cluster          clusterVersion, downgrade  →  text; JSON
 ///                   kvactorsLineage            →  JSON: <see cref="LineageJson"/>
 ///                   kvactorsTakeover           →  JSON, in checkpoints of a cluster that takes over from another
+///                   kvactorsTenants            →  JSON: <see cref="TenantJson"/>
 ///  key              main 8 _ sub 8 [t]         →  KeyValue message; for a delete (t) its key alone
-///  lease            id, 8 bytes big-endian     →  message { 1 id  2 ttl  3 remaining ttl }
+///  lease            id, 8 bytes big-endian     →  message { 1 id  2 ttl  3 remaining ttl  15 tenant }
 ///  members          id in hex                  →  JSON
 ///  members_removed  id in hex                  →  removed, and the peer URLs at which automatic joins are blocked
 ///  meta             confState                  →  JSON
@@ -66,7 +68,8 @@ public static class EtcdSchema
             ("downgrade", metadata.DowngradeJson),
             ("kvactorsDataVersion", metadata.DataVersion == 1 ? "" : metadata.DataVersion.ToString(CultureInfo.InvariantCulture)),
             ("kvactorsLineage", metadata.Lineage.ToJson()),
-            ("kvactorsTakeover", metadata.TakeoverJson)));
+            ("kvactorsTakeover", metadata.TakeoverJson),
+            ("kvactorsTenants", metadata.Tenants.ToJson())));
         WriteKeys(records ?? root.Records(), sink);
         WriteBucket(sink, "lease"u8, metadata.Leases.Select(lease => (BigEndian((ulong)lease.Id.Value), LeaseMessage(lease))));
         WriteBucket(sink, "members"u8, metadata.Members.Select(member => (Hex(member.Id), Encoding.UTF8.GetBytes(member.Json))));
@@ -119,7 +122,8 @@ public static class EtcdSchema
             ClusterVersion = Text(cluster, "clusterVersion"),
             DowngradeJson = Text(cluster, "downgrade"),
             DataVersion = DataVersionOf(cluster),
-            Lineage = LineageOf(cluster),
+            Lineage = ParseJson(cluster, "kvactorsLineage", LineageJson.Parse),
+            Tenants = ParseJson(cluster, "kvactorsTenants", TenantSet.Parse),
             TakeoverJson = Text(cluster, "kvactorsTakeover"),
             AuthEnabled = auth.TryGetValue("authEnabled", out var enabled) && enabled is [1],
             AuthRevision = auth.TryGetValue("authRevision", out var revision) ? Number("auth", revision) : 0,
@@ -239,16 +243,18 @@ public static class EtcdSchema
 
     private static byte[] LeaseMessage(LeaseInfo lease)
     {
-        Span<byte> message = stackalloc byte[33];
+        Span<byte> message = stackalloc byte[44];
         var at = KvWire.WriteInt64(message, 0, 0x08, lease.Id.Value);
         at = KvWire.WriteInt64(message, at, 0x10, lease.TtlSeconds);
         at = KvWire.WriteInt64(message, at, 0x18, lease.RemainingSeconds);
+        at = KvWire.WriteInt64(message, at, 0x78, lease.Owner);
         return message[..at].ToArray();
     }
 
     private static LeaseInfo ReadLease(byte[] message)
     {
         long id = 0, ttl = 0, remaining = 0;
+        var owner = 0;
         try
         {
             using var input = new CodedInputStream(message);
@@ -265,6 +271,9 @@ public static class EtcdSchema
                     case 0x18:
                         remaining = input.ReadInt64();
                         break;
+                    case 0x78:
+                        owner = input.ReadInt32();
+                        break;
                     default:
                         input.SkipLastField();
                         break;
@@ -276,7 +285,7 @@ public static class EtcdSchema
             throw Bad("lease", message, e);
         }
 
-        return new LeaseInfo(new LeaseId(id), ttl, remaining);
+        return new LeaseInfo(new LeaseId(id), ttl, remaining) { Owner = owner };
     }
 
     private static IEnumerable<KeyVersion> ReadKeys(IBucketSource source, ValuesInFile? file)
@@ -369,15 +378,15 @@ public static class EtcdSchema
         return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : throw Bad("cluster", text);
     }
 
-    private static Lineage LineageOf(Dictionary<string, byte[]> cluster)
+    private static T ParseJson<T>(Dictionary<string, byte[]> cluster, string name, Func<string, T> parse)
     {
         try
         {
-            return LineageJson.Parse(Text(cluster, "kvactorsLineage"));
+            return parse(Text(cluster, name));
         }
         catch (JsonException e)
         {
-            throw Bad("cluster", cluster["kvactorsLineage"], e);
+            throw Bad("cluster", cluster[name], e);
         }
     }
 

@@ -11,12 +11,16 @@ public sealed class PublishedState(StoreRoot first, BackgroundExecutor? executor
     private readonly BackgroundExecutor _executor = executor ?? BackgroundExecutor.Threads;
     private readonly Lock _gate = new();
     private readonly PriorityQueue<TaskCompletionSource<StoreRoot>, ulong> _waiters = new();
+    private readonly TaskCompletionSource _hasTenants = (executor ?? BackgroundExecutor.Threads).Promise();
     private volatile StoreRoot _current = first;
     private volatile bool _anyWaiting;
     private volatile CompactionHashes _compactionHashes = CompactionHashes.None;
 
     /// <summary>The newest root.</summary>
     public StoreRoot Current => _current;
+
+    /// <summary>Completes when a root with tenants is published.</summary>
+    internal Task HasTenants => _hasTenants.Task;
 
     /// <summary>The number of callers that wait for a later root.</summary>
     internal int Waiters
@@ -56,6 +60,11 @@ public sealed class PublishedState(StoreRoot first, BackgroundExecutor? executor
     public void Publish(StoreRoot root)
     {
         _current = root;
+        if (!root.Tenants.IsEmpty && !HasTenants.IsCompleted)
+        {
+            _hasTenants.TrySetResult();
+        }
+
         Interlocked.MemoryBarrier();                           // a waiter either sees this root or is seen below
         if (!_anyWaiting)
         {

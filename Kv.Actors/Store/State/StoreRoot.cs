@@ -4,6 +4,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Raft;
+using Kv.Actors.Tenants.Records;
 
 namespace Kv.Actors.State;
 
@@ -40,6 +41,12 @@ public sealed record StoreRoot(
 
     /// <summary>The history that this state belongs to; <see cref="Lineage.None"/> until its members have agreed on one.</summary>
     internal Lineage Lineage { get; init; } = Lineage.None;
+
+    /// <summary>The tenants.</summary>
+    internal TenantSet Tenants { get; init; } = TenantSet.Empty;
+
+    /// <summary>The space that the tenants use. Like <see cref="LeaseKeys"/>, it may be ahead of this root.</summary>
+    internal TenantSpace TenantSpace { get; init; } = TenantSpace.Empty;
 
     /// <summary>The stage of taking over from another cluster.</summary>
     public TakeoverState Takeover { get; init; } = TakeoverState.None;

@@ -24,6 +24,8 @@ internal sealed class WriteOperation
 
     public int Mode { get; private set; }
 
+    public bool IsSequential => Mode is 2 or 3 or SequentialTtlMode;
+
     /// <summary>The TTL in milliseconds; -1 for none.</summary>
     public long Ttl { get; private set; } = -1;
 

@@ -71,9 +71,8 @@ internal readonly record struct WriteRules(long Session, Identities Caller, long
             return error;
         }
 
-        var isSequential = create.Mode is 2 or 3 or WriteOperation.SequentialTtlMode;
         var sequenceFormat = parent.Creations < 0 ? "D9" : "D10";
-        var path = isSequential ? create.Path + parent.Creations.ToString(sequenceFormat, CultureInfo.InvariantCulture) : create.Path;
+        var path = create.IsSequential ? create.Path + parent.Creations.ToString(sequenceFormat, CultureInfo.InvariantCulture) : create.Path;
         if (!NodePath.IsValid(path))
         {
             return ZooError.BadArguments;

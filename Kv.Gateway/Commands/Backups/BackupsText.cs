@@ -17,7 +17,7 @@ internal static class BackupsText
         foreach (var group in listing.Lineages)
         {
             yield return group.Title;
-            foreach (var row in Table([["", "REVISION", "TIME (UTC)", "BYTES", "KEYS", "FILE", "MEMBERS"], .. group.Backups.Select(Cells)]))
+            foreach (var row in Terminal.Table([["", "REVISION", "TIME (UTC)", "BYTES", "KEYS", "FILE", "MEMBERS"], .. group.Backups.Select(Cells)]))
             {
                 yield return row;
             }
@@ -131,7 +131,7 @@ internal static class BackupsText
             yield break;
         }
 
-        var rows = Table([["FROM REVISION", "FROM TIME", "TO REVISION", "TO TIME", "BASES"], .. timeline.Ranges.Select(Cells)]);
+        var rows = Terminal.Table([["FROM REVISION", "FROM TIME", "TO REVISION", "TO TIME", "BASES"], .. timeline.Ranges.Select(Cells)]);
         foreach (var (row, gap) in rows.Zip(timeline.Ranges.Select(static range => range.Gap).Prepend(null)))
         {
             yield return $"  {row}";
@@ -169,12 +169,6 @@ internal static class BackupsText
         backup.Name,
         Members(backup.Members),
     ];
-
-    private static IEnumerable<string> Table(List<string[]> rows)
-    {
-        var widths = Enumerable.Range(0, rows[0].Length).Select(column => rows.Max(row => row[column].Length)).ToList();
-        return rows.Select(row => string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
-    }
 
     private static string Members(IEnumerable<ClusterMember> members) =>
         string.Join(',', members.SelectMany(static member => member.PeerUrls.Select(url => $"{member.Name}={url}")).Order(StringComparer.Ordinal));

@@ -103,6 +103,14 @@ public sealed class RequestAuthorizer
         return features?.Get<ClientCertificate>()?.CommonName;
     }
 
+    /// <summary>Finds a call's user, and counts its connection for the user's tenant; empty if there is no valid user.</summary>
+    internal string NoteUser(ServerCallContext context, StoreRoot root)
+    {
+        var user = FindCaller(context, root.Auth).Value?.User ?? "";
+        TenantConnections.Note(_node, user, context.Features());
+        return user;
+    }
+
     /// <summary>Finds the keys that a call may access in the state that it is served from.</summary>
     public KvError FindAccess(ServerCallContext context, AuthState state, out KeyAccess access)
     {
@@ -152,6 +160,7 @@ public sealed class RequestAuthorizer
         }
 
         spec = spec with { User = caller.Value!.User };
+        TenantConnections.Note(_node, caller.Value.User, context.Features());
         await _node.CatchUpIfDeniedAsync(spec).ConfigureAwait(false);
         return spec;
     }
@@ -184,7 +193,7 @@ public sealed class RequestAuthorizer
     private async Task<TResponse> ProposeWithoutUserAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
         where TResponse : class
     {
-        var outcome = await _node.ProposeAsync<TResponse>(request).ConfigureAwait(false);
+        var outcome = await _node.ProposeAsync<TResponse>(request, WithOrigin(AuthCaller.Anonymous, context)).ConfigureAwait(false);
         return outcome.Error == KvError.UserEmpty ? await ProposeAsUserAsync<TResponse>(request, context).ConfigureAwait(false) : outcome.OrThrow();
     }
 
@@ -199,7 +208,7 @@ public sealed class RequestAuthorizer
         {
             var root = (await FindRootAsync(context, linearizable: false).ConfigureAwait(false)).OrThrow();
             var caller = FindCaller(context, root.Auth).OrThrow();
-            var outcome = await _node.ProposeAsync<TResponse>(request, caller).ConfigureAwait(false);
+            var outcome = await _node.ProposeAsync<TResponse>(request, WithOrigin(caller, context)).ConfigureAwait(false);
             if (outcome.Error != KvError.AuthOldRevision || caller.Revision <= asked)
             {
                 return outcome.OrThrow();
@@ -207,6 +216,18 @@ public sealed class RequestAuthorizer
 
             asked = caller.Revision;
         }
+    }
+
+    /// <summary>Lets a write that waits for its tenant's turn be dropped when its client has gone.</summary>
+    private AuthCaller WithOrigin(AuthCaller caller, ServerCallContext context)
+    {
+        if (_node.PublishedState.Current.Tenants.IsEmpty)
+        {
+            return caller;
+        }
+
+        TenantConnections.Note(_node, caller.User, context.Features());
+        return caller with { Origin = new RequestOrigin(Aborted: context.Aborted) };
     }
 
     private static string? TokenOf(ServerCallContext context)

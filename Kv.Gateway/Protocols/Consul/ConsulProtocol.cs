@@ -40,7 +40,8 @@ internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions opti
     private RequestDelegate CreatePipeline()
     {
         RequestDelegate serve = _api.ServeAsync;
-        var guarded = new HttpAccess([], context.Options.HostWhitelist).Guard(context.Audited(serve, ConsulAudit.Rules));
+        var sampled = context.Sampled("Consul", "index", serve);
+        var guarded = new HttpAccess([], context.Options.HostWhitelist).Guard(context.Audited(sampled, ConsulAudit.Rules));
         return http => HttpMethods.IsOptions(http.Request.Method) ? serve(http) : guarded(http);
     }
 }

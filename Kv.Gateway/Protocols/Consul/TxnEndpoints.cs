@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Consul.Keys;
+using Kv.Actors.Model;
 using Kv.Gateway.Consul.Requests;
 
 namespace Kv.Gateway.Consul;
@@ -33,9 +35,22 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         var maxBytes = Math.Max(store.Node.Settings.MaxResponseBytes / PartOfResponseMemory, 2L * store.Settings.MaxValueBytes);
         using var budget = new ResponseBudget(request.Memory, maxBytes);
         var txn = new KvRequest(operations, IsTransaction: true) { AdmitsResults = budget.TryGrowTo };
-        var response = txn.HasWrites
-            ? (await store.Adapter.Keys.WriteAsync(store.CallerOf(request), txn).ConfigureAwait(false)).OrRefuse()
-            : txn.ApplyTo(new ConsulTxn(await store.FindStateAsync(request).ConfigureAwait(false)));
+        if (txn.HasWrites)
+        {
+            var written = await store.Adapter.Keys.WriteAsync(store.CallerOf(request), txn).ConfigureAwait(false);
+            return Answer(request, txn, written.OrRefuse(), budget);
+        }
+
+        var view = await store.FindStateAsync(request).ConfigureAwait(false);
+        var ranges = operations.OfType<ConsulOperation>().Select(static operation => KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, operation.Key)));
+        using var turn = await store.TakeTurnAsync(request, view, [.. ranges]).ConfigureAwait(false);
+        var answer = Answer(request, txn, txn.ApplyTo(new ConsulTxn(view)), budget);
+        turn?.EndRead(keys: 0, answer.Content.Length);
+        return answer;
+    }
+
+    private ConsulAnswer Answer(ConsulRequest request, KvRequest txn, KvResponse response, ResponseBudget budget)
+    {
         if (response.Failures is [{ Error: var error }] && error == KvRequest.ResultsTooLarge)
         {
             throw budget.Refusal!;

@@ -36,7 +36,7 @@ internal sealed partial class EtcdProtocol : IProtocol
         Calls = new GrpcMetrics(context.Metrics, options.ExtensiveMetrics, Descriptors);
         if (options.EnableUi)
         {
-            (Samples, Watches) = (new CallSamples(client => Authorizer.FindUser(client), clock), new OpenWatches());
+            (Samples, Watches) = (context.Samples, new OpenWatches());
         }
 
         var bindings = context.Audit is not { } audit ? Bindings() : Bindings().ToDictionary(
@@ -45,7 +45,10 @@ internal sealed partial class EtcdProtocol : IProtocol
             StringComparer.Ordinal);
         Server = new GrpcServer(bindings, new GrpcServerSetup(
             maxMessageBytes, CallMonitor.BehindText, clock,
-            new CallMonitor(Calls, options.WarningUnaryRequestDuration, () => Node.Status, clock, context.Log, Samples)));
+            new CallMonitor(Calls, options.WarningUnaryRequestDuration, () => Node.Status, clock, context.Log, Samples)
+            {
+                UserOf = client => Authorizer.FindUser(client),
+            }));
         _aspNetCore = new(() => new AspNetCoreGrpc(Server, bindings.Values, maxMessageBytes, context.Logs));
         _onStopping = stopping.UnsafeRegister(static etcd => ((EtcdProtocol)etcd!)._health.Value.Shutdown(), this);
     }

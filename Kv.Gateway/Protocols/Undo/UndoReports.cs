@@ -29,6 +29,7 @@ internal static class UndoReports
         StoreError { Code: KvError.NoSpace } => new Status(
             ErrorMap.Code(KvError.NoSpace),
             $"{ErrorMap.Text(KvError.NoSpace)} (NOSPACE): raise --quota-backend-bytes or free space, and disarm the alarm. "
+            + "Without an alarm, a tenant is at its quota. "
             + "A compaction past the revision to return to leaves only the backup to undo from"),
         StoreError store => ErrorMap.Status(store.Code),
         UndoError { Kind: UndoErrorKind.Invalid } undo => new Status(StatusCode.InvalidArgument, undo.Message),

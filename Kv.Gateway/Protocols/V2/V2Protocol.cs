@@ -19,7 +19,8 @@ internal sealed class V2Protocol(ProtocolContext context) : IProtocol
         var client = new StoreClient(context.Node, context.Clock, context.Stopping);
         var watches = new V2Watches(client);
         var statistics = new V2Stats(context.Node, watches, context.Clock);
-        var keys = context.Access.Guard(context.Audited(new V2Endpoints(client, new V2Store(client), watches, statistics).AnswerAsync));
+        var sampled = context.Sampled("v2", "wait", new V2Endpoints(client, new V2Store(client), watches, statistics).AnswerAsync);
+        var keys = context.Access.Guard(context.Audited(sampled));
         var members = context.Access.Guard(context.Audited(new V2Members(context.Node).AnswerAsync));
         var (stats, machines) = (context.Access.Guard(statistics.AnswerAsync), context.Access.Guard(MachinesAsync));
         return http => (http.Request.Path.Value switch

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
+using Kv.Actors.Model;
 using Kv.Actors.ZooKeeperTree;
 using Kv.Actors.ZooKeeperTree.Wire;
 using Kv.Gateway.Audit;
@@ -45,6 +46,21 @@ internal sealed class ConnectionLog(ProtocolContext context) : IConnectionLog
         json.WriteString("error", nameof(ZooError.AuthFailed));
     });
 
+    /// <inheritdoc/>
+    public void Answered(ClientConnection connection, bool isWrite, MonotonicTime received, TimeSpan took)
+    {
+        if (context.Samples is { } samples && samples.Count(isWrite, received.Nanoseconds))
+        {
+            Sample(samples, connection, isWrite, took);
+        }
+    }
+
+    private static void Sample(CallSamples samples, ClientConnection connection, bool isWrite, TimeSpan took)
+    {
+        var call = new SampledCall(isWrite ? "ZooKeeper/Write" : "ZooKeeper/Read", isWrite, !isWrite, connection.Socket.Remote, "ZooKeeper", took);
+        samples.Add(call, () => connection.User.Length > 0 ? connection.User : null);
+    }
+
     private static string FromOf(IClientSocket socket) => socket.Remote?.ToString() ?? "unix";
 
     /// <summary>Lists the authenticated ids with their schemes, so that they cannot be mistaken for etcd's users.</summary>
@@ -65,20 +81,6 @@ internal sealed class ConnectionLog(ProtocolContext context) : IConnectionLog
         OpCode.Multi => "multi",
         _ => "create",
     };
-
-    /// <summary>Reads the operations of a request that has no result; none if it is malformed.</summary>
-    private static IReadOnlyList<WriteOperation> OperationsOf(ClientRequest request)
-    {
-        try
-        {
-            var body = request.Body;
-            return WriteOperation.ReadAll(request.Type, ref body);
-        }
-        catch (InvalidDataException)
-        {
-            return [];
-        }
-    }
 
     private static void Write(Utf8JsonWriter json, OpCode type, IReadOnlyList<WriteOperation> operations)
     {
@@ -117,7 +119,7 @@ internal sealed class ConnectionLog(ProtocolContext context) : IConnectionLog
 
             await RecordAsync(connection, ActionOf(request.Type), json =>
             {
-                Write(json, request.Type, result?.Operations ?? OperationsOf(request));
+                Write(json, request.Type, result?.Operations ?? request.ReadOperations());
                 if (result is { Revision: > 0 })
                 {
                     json.WriteNumber("revision", result.Revision);

@@ -1,6 +1,7 @@
 using System.Net;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Gateway.Http2;
+using Kv.Gateway.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -22,6 +23,9 @@ internal sealed class ResponseSender(ConnectionContext transport, ResponseMemory
     /// <inheritdoc/>
     public string? CertificateSubject { get; } =
         transport.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate ? SubjectName.Format(certificate.SubjectName) : null;
+
+    /// <inheritdoc/>
+    public string? CertificateName { get; } = transport.Features.Get<ClientCertificate>()?.CommonName;
 
     /// <inheritdoc/>
     public bool IsMemoryShort => memory.IsFull;

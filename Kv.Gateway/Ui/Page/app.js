@@ -13,6 +13,7 @@ const makers = {
   services: async () => (await import('./services.js')).servicesView,
   locks: async () => (await import('./locks.js')).locksView,
   zookeeper: async () => (await import('./zookeeper.js')).zookeeperView,
+  tenants: async () => (await import('./tenants.js')).tenantsView,
   admin: async () => (await import('./admin.js')).adminView,
 };
 let current = null;
@@ -84,6 +85,7 @@ function tools() {
     put(trouble, verdict.headline);
     put(host, state.host && silentSince === null ? `served by ${state.host.name}` : '');
     document.querySelector('[data-view=zookeeper]').hidden = !overview?.nodeTree;
+    document.querySelector('[data-view=tenants]').hidden = !overview?.tenants;
     editing.hidden = !state.canWrite;
     edit.checked = state.isEditing;
     document.documentElement.classList.toggle('editing', state.isEditing);

@@ -30,7 +30,7 @@ internal sealed class ExternalServices(StoreClient store)
 
         if (checkId.Length > 0)
         {
-            return store.WriteCatalogAsync(caller, view => PlanCheckRemoval(view, node, checkId));
+            return store.WriteCatalogAsync(new ExemptCaller(caller), view => PlanCheckRemoval(view, node, checkId));
         }
 
         return DeregisterNodeAsync(caller, node);

@@ -1,6 +1,7 @@
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Auth;
 using Kv.Actors.Model;
 
 namespace Kv.Actors.Adapters.Consul.Health;
@@ -78,7 +79,7 @@ internal sealed class AgentServices(StoreClient store)
         });
 
     /// <summary>Removes a check. Unknown ids and <c>serfHealth</c> are ignored.</summary>
-    public Task<AdapterError?> DeregisterCheckAsync(IStoreCaller caller, string checkId) => store.WriteCatalogAsync(caller, view =>
+    public Task<AdapterError?> DeregisterCheckAsync(IStoreCaller caller, string checkId) => store.WriteCatalogAsync(new ExemptCaller(caller), view =>
     {
         if (checkId == CheckDefinition.Member)
         {
@@ -100,13 +101,14 @@ internal sealed class AgentServices(StoreClient store)
                 ?? ConsulError.Invalid($"CheckID \"{checkId}\" does not have associated TTL");
         }
 
+        store.CountRenewal(view);
         var renewed = await CheckLeases.RenewAsync(store, check).ConfigureAwait(false);
         if (!renewed.Ok)
         {
             return renewed.Error;
         }
 
-        var granted = renewed.Value ? LeaseId.None : await store.GrantLeaseAsync(ttl).ConfigureAwait(false);
+        var granted = renewed.Value ? LeaseId.None : await store.GrantLeaseAsync(ttl, new RequestOrigin(view.User, IsExempt: true)).ConfigureAwait(false);
         if (!granted.Ok)
         {
             return granted.Error;
@@ -114,7 +116,12 @@ internal sealed class AgentServices(StoreClient store)
 
         var max = check.Definition.MaxOutputBytes is > 0 and var own ? own : CallResult.MaxOutputBytes;
         output = output.Length <= max ? output : $"{output[..max]} ... (captured {max} of {output.Length} bytes)";
-        return Plan(view).Txn is null ? null : await store.WriteAsync(caller, Plan).ConfigureAwait(false);
+        if (view.Root.Tenants.OfKey(CatalogKeys.Bytes(owner.Key)) is { } tenant && view.Root.TenantSpace.IsFull(tenant))
+        {
+            output = "no output is stored while the tenant is full";       // so that only changes of the status add to the history
+        }
+
+        return Plan(view).Txn is null ? null : await store.WriteAsync(new ExemptCaller(caller), Plan).ConfigureAwait(false);
 
         WritePlan Plan(StoreView current) => CatalogAccess.IfPermitted(
             current, owner.Key, Changes(current).Update(owner.Key, checkId, status, output, granted.Value.IsNone ? null : granted.Value));
@@ -140,7 +147,7 @@ internal sealed class AgentServices(StoreClient store)
                 return trial.Error;
             }
 
-            var granted = await CheckLeases.GrantAsync(store, checks, before).ConfigureAwait(false);
+            var granted = await CheckLeases.GrantAsync(store, checks, before, view.User).ConfigureAwait(false);
             if (!granted.Ok)
             {
                 return granted.Error;

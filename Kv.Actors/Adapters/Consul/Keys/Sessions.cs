@@ -1,6 +1,7 @@
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 
@@ -14,6 +15,9 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
 
     /// <summary>As in Consul, a session lives for twice its TTL, because some clients renew it only when the TTL is over.</summary>
     private const int TtlMultiplier = 2;
+
+    /// <summary>Limit of a session's record for a tenant, whose quota counts every session at the same size.</summary>
+    private const int MaxTenantSessionBytes = 2048;
 
     /// <summary>The lease TTL of a session without a TTL: a hundred years.</summary>
     private const long EndlessTtlSeconds = 100L * 365 * 24 * 3600;
@@ -34,7 +38,7 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
         var seconds = ttl > TimeSpan.Zero ? (long)Math.Ceiling(TtlMultiplier * ttl.TotalSeconds) : EndlessTtlSeconds;
         try
         {
-            var error = await store.GrantLeaseAsync(lease, seconds).ConfigureAwait(false)
+            var error = await store.GrantLeaseAsync(lease, seconds, new RequestOrigin(caller.User)).ConfigureAwait(false)
                 ?? await store.WriteAsync(caller, current => PlanCreation(current, session, lease)).ConfigureAwait(false);
             isCreated = error is null;
             return error;
@@ -57,6 +61,7 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
             return StoreError.PermissionDenied;
         }
 
+        store.CountRenewal(view);
         return session.Ttl.Length == 0 ? true : await store.RenewLeaseAsync(session.Lease).ConfigureAwait(false);
     }
 
@@ -131,6 +136,11 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
         }
 
         var value = (session with { Owner = view.User, CheckRecords = records }).ToJson();
+        if (value.Length > MaxTenantSessionBytes && view.Root.Tenants.OfUser(view.User) is not null)
+        {
+            return ConsulError.BadRequest($"The session has {value.Length} bytes, but that of a tenant may have {MaxTenantSessionBytes}");
+        }
+
         var txn = new TxnRequest { Success = { TxnParts.Put(ConsulKeys.In(ConsulKeys.Session, session.Id), value, lease) } };
         if (view.User.Length > 0)
         {

@@ -7,7 +7,7 @@ using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Authentication;
 
-/// <summary>Collects the ids of one connection. Only <see cref="Identities"/> may be read from other threads.</summary>
+/// <summary>Collects the ids of one connection. Only <see cref="Identities"/> and <see cref="SaslName"/> may be read from other threads.</summary>
 internal sealed class ClientCredentials
 {
     private readonly ZooKeeperSettings _settings;
@@ -33,6 +33,9 @@ internal sealed class ClientCredentials
 
     /// <summary>Whether the client has a certificate, a SASL user or the super digest. Any client can claim any other digest.</summary>
     public bool IsVerified { get; private set; }
+
+    /// <summary>The name of the last successful SASL login; null without one.</summary>
+    public string? SaslName { get; private set; }
 
     /// <summary>Handles an auth request; false if it fails.</summary>
     [SuppressMessage("Security", "CA5350", Justification = "ZooKeeper's digest ids are SHA-1 hashes, which clients compute too.")]
@@ -76,6 +79,7 @@ internal sealed class ClientCredentials
         _exchange = null;
         var isAccepted = reply is not null && TryAdd(Schemes.Sasl, user);
         IsVerified |= isAccepted;
+        SaslName = isAccepted ? user : SaslName;
         return isAccepted ? null : user;
     }
 

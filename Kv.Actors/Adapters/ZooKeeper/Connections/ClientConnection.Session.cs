@@ -11,6 +11,7 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 internal sealed partial class ClientConnection
 {
     private const int PasswordBytes = 16;
+    private const string NoUser = "neither the client's certificate nor its SASL name is a user (kv.zookeeper.require-user)";
 
     private volatile SessionTimer? _timer;
     private volatile bool _isClosingSession;
@@ -18,6 +19,8 @@ internal sealed partial class ClientConnection
 
     /// <summary>The session; null until the connect request has succeeded.</summary>
     public SessionRecord? Session { get; private set; }
+
+    private bool LacksUser => _services.Settings.RequiresUser && User.Length == 0;
 
     /// <summary>Renews the session if that is due, and closes a connection that has timed out. Call it several times a second.</summary>
     public void Tick(MonotonicTime now)
@@ -30,9 +33,15 @@ internal sealed partial class ClientConnection
         var timeout = TimeSpan.FromMilliseconds(Session!.TimeoutMilliseconds);
         RenewIfDue(isTraffic: false);
         CheckStall(now, timeout);
+        UpdateUser();
+        if (_isWaitingForTurn)
+        {
+            _wake.Set();
+        }
+
         if (now.Since(Opened) > timeout && !MayUseTree())
         {
-            Drop("the client has not authenticated (kv.zookeeper.require-authentication)");
+            Drop(LacksUser ? NoUser : "the client has not authenticated (kv.zookeeper.require-authentication)");
         }
 
         if (timer.IsOverdue(now))
@@ -129,6 +138,7 @@ internal sealed partial class ClientConnection
         { PublishedState.Current.DataVersion: < DataVersion.HasModules } =>
             $"ZooKeeper's API needs release {DataVersion.FirstReleaseOf(DataVersion.HasModules)} or later on all members",
         { PublishedState.Current.Lineage.Id: 0 } => "the cluster's update is not complete yet",
+        _ when LacksUser && _services.Settings.SaslUsers.Count == 0 => NoUser,     // no login can follow, so it gets no session
         _ => null,
     };
 
@@ -170,7 +180,8 @@ internal sealed partial class ClientConnection
     }
 
     /// <summary>Whether the client has authenticated, or need not.</summary>
-    private bool MayUseTree() => _credentials.IsVerified || !(_services.Settings.RequiresAuthentication ?? _services.Store.LocalState.Auth.IsEnabled);
+    private bool MayUseTree() =>
+        !LacksUser && (_credentials.IsVerified || !(_services.Settings.RequiresAuthentication ?? _services.Store.LocalState.Auth.IsEnabled));
 
     /// <summary>Handles an auth or SASL request. A failure ends the connection.</summary>
     private async ValueTask AuthenticateAsync(ClientRequest request)
@@ -202,6 +213,7 @@ internal sealed partial class ClientConnection
             (_isEnding, token) = (true, null);
         }
 
+        UpdateUser();
         var error = ZooError.None;
         if (_isEnding)
         {

@@ -30,11 +30,40 @@ internal sealed partial class ClientConnection
         }
 
         _room.Set();
-        if (IsClosed)
+        var hasTenants = !_services.Store.LocalState.Tenants.IsEmpty;
+        using var turn = hasTenants ? await WaitForTurnAsync(TenantOf(first), WeightOf(batch)).ConfigureAwait(false) : null;
+        var refusals = IsClosed ? [] : Admit(batch, turn);
+        for (var start = 0; start < batch.Count && !IsClosed;)
         {
-            return;
+            if (refusals[start] is { } refusal)
+            {
+                await ReplyRefusedAsync(batch[start++], refusal).ConfigureAwait(false);
+                continue;
+            }
+
+            var nextRefused = refusals.FindIndex(start, static result => result is not null);
+            var end = nextRefused < 0 ? batch.Count : nextRefused;
+            await CommitAsync(batch[start..end]).ConfigureAwait(false);
+            start = end;
+        }
+    }
+
+    private async Task ReplyRefusedAsync(ClientRequest request, WriteResult refusal)
+    {
+        await _services.Log.WroteAsync(this, [request.Frame], [refusal]).ConfigureAwait(false);
+        lock (_services.Dispatcher.Gate)
+        {
+            TakeNotifications(upTo: long.MaxValue);
+            refusal = refusal with { Zxid = _services.Dispatcher.Tree.Zxid };
         }
 
+        refusal.WriteReply(_output);
+        Replied(request, isWrite: true);
+    }
+
+    /// <summary>Replicates admitted writes in one entry, and replies to them.</summary>
+    private async Task CommitAsync(List<ClientRequest> batch)
+    {
         var frames = batch.ConvertAll(static request => request.Frame);
         var time = _services.Store.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         var response = await ReplicateAsync(TreeEntries.Writes(Session!, time, Identities, frames)).ConfigureAwait(false);
@@ -84,7 +113,7 @@ internal sealed partial class ClientConnection
     {
         while (true)
         {
-            var outcome = await _services.ProposeAsync(entry).WaitAsync(_services.Store.Stopping).ConfigureAwait(false);
+            var outcome = await _services.ProposeAsync(entry, User).WaitAsync(_services.Store.Stopping).ConfigureAwait(false);
             if (outcome.Ok)
             {
                 await _services.Dispatcher.WaitAsync().ConfigureAwait(false);

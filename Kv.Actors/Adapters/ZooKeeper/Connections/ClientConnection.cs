@@ -113,6 +113,8 @@ internal sealed partial class ClientConnection : IWatcher
     /// <summary>Serves the connection until it ends. The transport then sends what it has taken, and closes.</summary>
     public async Task RunAsync()
     {
+        UpdateUser();
+        using var tracked = _services.Store.Tenants.Clients.Track(Usage);
         _services.Dispatcher.Add(this);
         try
         {
@@ -184,9 +186,14 @@ internal sealed partial class ClientConnection : IWatcher
 
     private ValueTask HandleAsync(ClientRequest request)
     {
+        if (_userFoundIn != _services.Store.LocalState.Auth)
+        {
+            UpdateUser();
+        }
+
         if (request.Type is not (OpCode.Auth or OpCode.Sasl or OpCode.CloseSession) && !MayUseTree())
         {
-            _services.Log.Closed(this, "authentication is required (kv.zookeeper.require-authentication)");
+            _services.Log.Closed(this, LacksUser ? NoUser : "authentication is required (kv.zookeeper.require-authentication)");
             return Refuse(request, ZooError.AuthenticationRequired);
         }
 
@@ -206,6 +213,8 @@ internal sealed partial class ClientConnection : IWatcher
                 return Refuse(request, ZooError.Unimplemented, zxid: -1);
             case var _ when _socket.IsMemoryShort:
                 return new ValueTask(AnswerWhenRoomAsync(request));
+            case not (OpCode.Ping or OpCode.SetWatches or OpCode.SetWatches2) when !_services.Store.LocalState.Tenants.IsEmpty:
+                return AnswerInTurnAsync(request);
             default:
                 Answer(request);
                 return ValueTask.CompletedTask;
@@ -225,7 +234,13 @@ internal sealed partial class ClientConnection : IWatcher
     private void Replied(ClientRequest request, bool isWrite = false)
     {
         var metrics = _services.Metrics;
-        metrics.Record(isWrite ? metrics.Writes : metrics.Reads, _services.Now.Since(request.Received));
+        var took = _services.Now.Since(request.Received);
+        metrics.Record(isWrite ? metrics.Writes : metrics.Reads, took);
+        if (isWrite || request.Type != OpCode.Ping)
+        {
+            _services.Log.Answered(this, isWrite, request.Received, took);
+        }
+
         Hold(-request.Frame.Length);
         (Sent, _hasReplies) = (Sent + 1, true);
     }

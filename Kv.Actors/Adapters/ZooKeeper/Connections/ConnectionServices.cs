@@ -25,5 +25,5 @@ internal sealed record ConnectionServices(StoreClient Store, ZooKeeperSettings S
     public MonotonicTime Now => MonotonicTime.Now(Store.Clock);
 
     /// <summary>Replicates an entry of the tree. ACLs apply to it, and etcd's roles do not.</summary>
-    public Task<Outcome<TreeResponse>> ProposeAsync(InternalRaftRequest entry) => Store.ProposeToModuleAsync<TreeResponse>(entry);
+    public Task<Outcome<TreeResponse>> ProposeAsync(InternalRaftRequest entry, string user = "") => Store.ProposeToModuleAsync<TreeResponse>(entry, user);
 }

@@ -11,6 +11,9 @@ internal interface IClientSocket
     /// <summary>The subject of the client's verified certificate, as RFC 2253 writes it; null without one.</summary>
     string? CertificateSubject { get; }
 
+    /// <summary>The common name of that certificate; null unless certificates identify users.</summary>
+    string? CertificateName => null;
+
     /// <summary>Whether the memory that the member's clients hold has reached its limit.</summary>
     bool IsMemoryShort { get; }
 

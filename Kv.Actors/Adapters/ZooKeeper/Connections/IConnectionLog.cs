@@ -1,3 +1,4 @@
+using Kv.Actors.Model;
 using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
@@ -19,4 +20,9 @@ internal interface IConnectionLog
 
     /// <summary>A SASL login has failed.</summary>
     ValueTask LoginFailedAsync(ClientConnection connection, string user);
+
+    /// <summary>A request other than a ping was answered. It is called for every request, so it must be fast.</summary>
+    void Answered(ClientConnection connection, bool isWrite, MonotonicTime received, TimeSpan took)
+    {
+    }
 }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Kv.Actors.Model;
+using Kv.Actors.ZooKeeperTree;
 using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
@@ -15,6 +16,20 @@ internal readonly record struct ClientRequest(byte[] Frame, MonotonicTime Receiv
     public OpCode Type => (OpCode)BinaryPrimitives.ReadInt32BigEndian(Frame.AsSpan(sizeof(int)));
 
     public JuteReader Body => new(Frame.AsMemory(HeaderBytes));
+
+    /// <summary>Reads the operations of a write request; none if it is malformed.</summary>
+    public IReadOnlyList<WriteOperation> ReadOperations()
+    {
+        try
+        {
+            var body = Body;
+            return WriteOperation.ReadAll(Type, ref body);
+        }
+        catch (InvalidDataException)
+        {
+            return [];
+        }
+    }
 }
 
 /// <summary>The requests of a connection that wait for their turn. One thread adds, and another one takes.</summary>
@@ -56,4 +71,28 @@ internal sealed class RequestQueue
     }
 
     public bool TryTake(out ClientRequest request) => TryTake(0, static (_, _) => true, out request);
+
+    /// <summary>Takes all pings, and leaves the other requests in their order. O(requests).</summary>
+    public List<ClientRequest> TakePings()
+    {
+        List<ClientRequest> pings = [];
+        lock (_gate)
+        {
+            for (var left = _requests.Count; left > 0; left--)
+            {
+                var request = _requests.Dequeue();
+                if (request.Type == OpCode.Ping)
+                {
+                    _bytes -= request.Frame.Length;
+                    pings.Add(request);
+                }
+                else
+                {
+                    _requests.Enqueue(request);
+                }
+            }
+        }
+
+        return pings;
+    }
 }

@@ -21,6 +21,13 @@ internal sealed class HistoryBudget(long maxBytes)
     private long _newerBytes;
     private long _countedTo;
 
+    /// <summary>Whether the store can keep claimed history: a tenth of its quota is free, and 64 MiB or half of a small quota.</summary>
+    public static bool HasRoom(long sizeBytes, long quotaBytes)
+    {
+        var reserve = Math.Max(quotaBytes / 10, Math.Min(quotaBytes / 2, 64 << 20));
+        return quotaBytes <= 0 || quotaBytes - sizeBytes > reserve;
+    }
+
     /// <summary>Counts the new changes, and returns the revision to compact to; null if the history is within its budget. O(new changes).</summary>
     /// <param name="root">The newest state.</param>
     /// <param name="isLeader">Other members allow half as much again, so that normally only the leader proposes.</param>

@@ -47,6 +47,21 @@ internal sealed class MaintenanceActor : HandlerActor, IWithTimers
         Timers.StartPeriodicTimer(Job.Sweep, new Due(Job.Sweep), _services.Settings.SweepInterval);
     }
 
+    private static async Task CompactAsync(TreeMaintenance tree, ILoggingAdapter log)
+    {
+        switch (await tree.CompactAsync().ConfigureAwait(false))
+        {
+            case (var revision, { } claim):
+                log.Warning(
+                    "compacted claimed history, because ZooKeeper's writes have nearly filled the store",
+                    [("revision", revision), ("claimed-by", claim.Claimant)]);
+                break;
+            case (var revision, null):
+                log.Info("compacted the store, because ZooKeeper's history exceeds kv.zookeeper.max-history-bytes", [("revision", revision)]);
+                break;
+        }
+    }
+
     private void Run(Job job)
     {
         if (_services.Store.Stopping.IsCancellationRequested)
@@ -61,7 +76,7 @@ internal sealed class MaintenanceActor : HandlerActor, IWithTimers
         }
         else if (_running.Add(job))
         {
-            (job == Job.Sweep ? _tree.SweepAsync() : _tree.CompactAsync())
+            (job == Job.Sweep ? _tree.SweepAsync() : CompactAsync(_tree, _log))
                 .PipeTo(Self, success: () => new Done(job, null), failure: failure => new Done(job, failure));
         }
     }

@@ -1,5 +1,6 @@
 using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Actors.Model;
+using Kv.Actors.Tenants.Claims;
 using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Maintenance;
@@ -19,14 +20,32 @@ internal sealed class TreeMaintenance(ConnectionServices services)
         var maxBytes => new HistoryBudget(maxBytes),
     };
 
-    /// <summary>Compacts the store if the tree's history exceeds its budget.</summary>
-    public async Task CompactAsync()
+    /// <summary>Compacts the store if the tree's history exceeds its budget. Claimed history is kept while the store has room.</summary>
+    /// <returns>The revision, and the claim that it has overridden; null if nothing was compacted.</returns>
+    public async Task<(long Revision, HistoryClaim? Overridden)?> CompactAsync()
     {
         var (node, root) = (services.Store.Node, services.Store.LocalState.Kv);
-        if (root.Get(TreeKeys.State) is not null && node.HasCurrentData && _history?.Decide(root, node.Status.Raft.IsLeader) is { } revision)
+        if (root.Get(TreeKeys.State) is null || !node.HasCurrentData)
         {
-            await services.Store.CompactAsync(revision).ConfigureAwait(false);
+            return null;
         }
+
+        var claim = services.Store.Tenants.History.OldestClaim();
+        if (_history?.Decide(root, node.Status.Raft.IsLeader) is not { } wanted)
+        {
+            return null;
+        }
+
+        var hasRoom = HistoryBudget.HasRoom(root.Stats.SizeBytesWithoutEvents, node.Settings.QuotaBytes);
+        var revision = claim is not null && hasRoom ? Math.Min(wanted, claim.Revision) : wanted;
+        if (revision <= Math.Max(1, root.CompactRevision))
+        {
+            return null;
+        }
+
+        var compacted = await services.Store.CompactAsync(revision).ConfigureAwait(false);
+        var overridden = claim?.Revision < revision ? claim : null;
+        return compacted.Ok ? (revision, overridden) : null;
     }
 
     /// <summary>Deletes empty containers and expired TTL nodes. O(containers and TTL nodes).</summary>

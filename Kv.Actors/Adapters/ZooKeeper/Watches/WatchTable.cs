@@ -29,6 +29,9 @@ internal sealed class WatchTable(long maxBytes)
 
     public int WatcherCount => _byWatcher.Count;
 
+    /// <summary>Counts the paths that a watcher watches.</summary>
+    public int CountOf(IWatcher watcher) => _byWatcher.GetValueOrDefault(watcher)?.Paths.Count ?? 0;
+
     /// <summary>Adds a watch; false if there is no memory for it.</summary>
     public bool TryAdd(IWatcher watcher, string path, WatchKinds kind)
     {

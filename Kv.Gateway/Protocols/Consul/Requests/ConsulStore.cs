@@ -7,6 +7,9 @@ using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
+using Kv.Actors.Tenants.Admission;
+using Kv.Actors.Tenants.Records;
+using Kv.Actors.Tenants.Scheduling;
 
 namespace Kv.Gateway.Consul.Requests;
 
@@ -81,16 +84,51 @@ internal sealed class ConsulStore
     {
         var view = await FindStateAsync(request).ConfigureAwait(false);
         var ranges = rangesIn(view);
-        if (request.Index == 0)
+        using (var turn = await TakeTurnAsync(request, view, ranges).ConfigureAwait(false))
         {
-            return Respond(view, VisibleIndex.Of(ranges, view));
+            // With tenants, a blocking query that need not wait is answered in its turn too.
+            long? index = request.Index == 0 || turn is not null ? VisibleIndex.Of(ranges, view) : null;
+            if (index is { } newest && (request.Index == 0 || newest > request.Index))
+            {
+                var answer = Respond(view, newest);
+                turn?.EndRead(keys: 0, answer.Content.Length);
+                return answer;
+            }
         }
 
-        var query = new BlockingQuery<ConsulAnswer>(request.Identity, ranges, state => VisibleIndex.Of(ranges, state), request.Index, request.Wait, Respond);
+        var user = view.User;
+        using var watching = view.Root.Tenants.IsEmpty ? null : _client.Tenants.Clients.Track(() => new ClientUsage(user, Watchers: 1));
+        var query = new BlockingQuery<ConsulAnswer>(request.Identity, ranges, state => VisibleIndex.Of(ranges, state), request.Index, request.Wait, Wake);
         return (await _queries.RunAsync(CallerOf(request), view, query).ConfigureAwait(false)).OrRefuse();
 
         ConsulAnswer Respond(StoreView state, long index) => read(state).Rendered(request) with { Index = index };
+
+        ConsulAnswer Wake(StoreView state, long index)
+        {
+            var started = Clock.GetTimestamp();
+            var answer = Respond(state, index);
+            _client.Tenants.Scheduler.Charge(TenantOf(state, ranges), Clock.GetElapsedTime(started));
+            return answer;
+        }
     }
+
+    /// <summary>Waits for the turn of a read of some ranges, and begins to measure the read. Returns null in a cluster without tenants.</summary>
+    /// <exception cref="ConsulRefusal">The tenant has too many waiting requests.</exception>
+    public async ValueTask<Turn?> TakeTurnAsync(ConsulRequest request, StoreView view, IReadOnlyList<KeyRange> ranges)
+    {
+        if (view.Root.Tenants.IsEmpty)
+        {
+            return null;
+        }
+
+        var weight = RequestWeight.OfRead(ranges.Sum(view.Kv.Count));
+        var turn = await _client.Tenants.Scheduler.EnterAsync(TenantOf(view, ranges), weight, () => request.Http.RequestAborted).ConfigureAwait(false);
+        turn.BeginRead();
+        return turn.Error == KvError.None ? turn : throw ConsulRefusal.Of(turn.Error);
+    }
+
+    private static Tenant? TenantOf(StoreView view, IReadOnlyList<KeyRange> ranges) =>
+        view.Root.Tenants.OfRequest(view.User, ranges is [var first, ..] ? first.Key : []);
 
     private sealed class Caller(ConsulUsers users, ConsulRequest request) : IStoreCaller
     {

@@ -30,6 +30,8 @@ internal sealed class ConsulUsers(Func<KvNode> node, Func<RequestAuthorizer> aut
         }
 
         AuditScope.Current?.LoggedIn(user.Value.User);
+        HttpSamples.LoggedIn(request.Http, user.Value.User);
+        TenantConnections.Note(node(), user.Value.User, request.Http.Features);
         var error = root.Auth.FindAccess(user.Value, out var access);
         if (error != KvError.None)
         {

@@ -22,6 +22,9 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
 
     private readonly LogRateLimiter _slowCallLines = new(clock);
 
+    /// <summary>Finds the user of a slow call.</summary>
+    public Func<ICallClient, string?> UserOf { get; init; } = static _ => null;
+
     private GrpcMetrics Metrics => metrics;
 
     private ILogger Log => log;
@@ -57,7 +60,7 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
     {
         if (Stopwatch.GetElapsedTime(end.Requested) is var took && took > slowCall && _slowCallLines.TryTake(out var unlogged))
         {
-            log.SlowRequest(path, took, end.Code.ToString(), end.Client.Remote?.ToString() ?? "", unlogged);
+            log.SlowRequest(path, took, end.Code.ToString(), end.Client.Remote?.ToString() ?? "", UserOf(end.Client) ?? "", unlogged);
         }
     }
 

@@ -11,6 +11,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Replication;
 using Kv.Actors.State;
+using Kv.Actors.Tenants.Admission;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Logging;
@@ -18,7 +19,7 @@ using Kv.Gateway.Logging;
 namespace Kv.Gateway.Services;
 
 /// <summary>Implements etcdserverpb.KV: validates and authorizes requests, reads from the published state, and proposes writes.</summary>
-public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger<KvService> log) : KvBinding.KvBase
+public sealed partial class KvService(KvNode node, RequestAuthorizer authorizer, ILogger<KvService> log) : KvBinding.KvBase
 {
     private readonly LogRateLimiter _slowReads = new(TimeProvider.System);
     private readonly Histogram _succeeded = node.Metrics.RangeDuration.With("true");
@@ -40,6 +41,11 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
             return GrpcResults.Failed<RangeResponseEncoder>(error);
         }
 
+        if (!node.PublishedState.Current.Tenants.IsEmpty)
+        {
+            return ReadInTurnAsync(request, context);
+        }
+
         var found = authorizer.FindRootAsync(context, linearizable: !request.Serializable);
         if (!found.IsCompletedSuccessfully)
         {
@@ -59,7 +65,8 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         var query = KvMapper.QueryOf(request);
         if (request.CountOnly)
         {
-            await responseStream.WriteAsync(Last(root, RangeOf(root, request).OrThrow(), request, null)).ConfigureAwait(false);
+            var counted = await RangeInTurnAsync(root, request, context, asked: 0).ConfigureAwait(false);
+            await responseStream.WriteAsync(Last(root, counted, request, null)).ConfigureAwait(false);
             return;
         }
 
@@ -68,7 +75,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         var pager = RangePager.Begin(root.Kv, query, node.Settings.MaxRequestBytes).OrThrow();
         while (true)
         {
-            var chunk = pager.Next();
+            var chunk = await NextInTurnAsync(root, request, pager, context).ConfigureAwait(false);
             if (pager.IsDone)
             {
                 await responseStream.WriteAsync(Last(root, chunk, request, pager)).ConfigureAwait(false);
@@ -127,7 +134,10 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
             throw ErrorMap.Exception(KvError.PermissionDenied);
         }
 
-        var response = KvApplier.ReadTxn(root.Kv, request).OrThrow();
+        using var turn = root.Tenants.IsEmpty ? null : await TakeTurnAsync(root, RequestSize.Of(root.Kv, request), context).ConfigureAwait(false);
+        var read = KvApplier.ReadTxn(root.Kv, request);
+        turn?.EndRead(keys: 0, read.Value?.CalculateSize() ?? 0);
+        var response = read.OrThrow();
         AppliedOperationMetrics.AddRead(node.Metrics, request, response);
         node.Status.Stamp(response.Header);
         return response;
@@ -138,7 +148,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         var asked = Stopwatch.GetTimestamp();
         var root = (await found.ConfigureAwait(false)).OrThrow();
         authorizer.CheckRange(context, root, request).ThrowIfError();
-        return Reply(request, RangeOf(root, request, asked).OrThrow());
+        return Reply(request, RangeOf(root, request, context, asked).OrThrow());
     }
 
     private Task<RangeResponseEncoder> Read(StoreRoot root, RangeRequest request, ServerCallContext context)
@@ -149,7 +159,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
             return GrpcResults.Failed<RangeResponseEncoder>(error);
         }
 
-        var result = RangeOf(root, request);
+        var result = RangeOf(root, request, context);
         return result.Ok
             ? Task.FromResult(Reply(request, result.Value))
             : GrpcResults.Failed<RangeResponseEncoder>(result.Error);
@@ -158,7 +168,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
     /// <param name="root">The state.</param>
     /// <param name="request">The range request.</param>
     /// <param name="asked">Timestamp at which the linearizable read began; 0 if the call did not wait for one.</param>
-    private Outcome<RangeResult> RangeOf(StoreRoot root, RangeRequest request, long asked = 0)
+    private Outcome<RangeResult> RangeOf(StoreRoot root, RangeRequest request, ServerCallContext context, long asked = 0)
     {
         var started = Stopwatch.GetTimestamp();
         var result = VerifiedRange.Read(root.Kv, KvMapper.QueryOf(request), request.KeysOnly);
@@ -176,7 +186,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
             var response = result.Ok
                 ? string.Create(CultureInfo.InvariantCulture, $"range_response_count:{result.Value.Kvs.Length} size:{Reply(request, result.Value).Size()}")
                 : $"error:{ErrorMap.Text(result.Error)}";
-            log.SlowRead(took, node.Settings.SlowApply, RequestText.Describe(request), response, unlogged);
+            log.SlowRead(took, node.Settings.SlowApply, RequestText.Describe(request), response, authorizer.NoteUser(context, root), unlogged);
         }
 
         return result;

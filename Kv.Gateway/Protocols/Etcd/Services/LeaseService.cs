@@ -51,6 +51,11 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
             // The revision is read before the renewal, so it is never above the revision at renewal (docs/reference/semantics/lease.md §4).
             var header = node.Status.Header(node.PublishedState.Current.Kv.CurrentRevision);
             node.Metrics.ServedRequests.Add();
+            if (node.PublishedState.Current is { Tenants.IsEmpty: false } root)
+            {
+                node.Tenants.Scheduler.Pass(root.Tenants.OfUser(authorizer.NoteUser(context, root)));
+            }
+
             var kept = await node.Leases.KeepAliveAsync(new LeaseId(id)).ConfigureAwait(false);
             if (kept.Error != KvError.None)
             {

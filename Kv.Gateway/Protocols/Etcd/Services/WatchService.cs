@@ -2,6 +2,7 @@ using Grpc.Core;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Tenants.Admission;
 using Kv.Actors.Watch;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
@@ -20,6 +21,7 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
         var leaderLost = leader.LostFor(context);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping, leaderLost);
         WatchStream? stream = null;
+        IDisposable? tracked = null;
         var ending = Task.CompletedTask;
         try
         {
@@ -33,6 +35,7 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
                 {
                     stream = await node.OpenWatchAsync(batch => WriteAsync(batch, responseStream)).ConfigureAwait(false);
                     watches?.Add(stream, context);
+                    tracked = Track(stream, first.User);
                     ending = EndWithAsync(stream, over);
                     over.Token.Register(static stream => _ = ((WatchStream)stream!).CloseAsync(), stream);
                     await stream.CreateAsync(first).ConfigureAwait(false);
@@ -54,6 +57,7 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
                 watches?.Remove(stream);
             }
 
+            tracked?.Dispose();
             var closed = stream?.CloseAsync() ?? Task.CompletedTask;
             await ending.ConfigureAwait(false);
             await closed.ConfigureAwait(false);
@@ -94,6 +98,10 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
 
         return signed.Value;
     }
+
+    /// <summary>Counts a stream's watchers for the tenant of its user.</summary>
+    private IDisposable? Track(WatchStream stream, string? user) =>
+        user is { Length: > 0 } ? node.Tenants.Clients.Track(() => new ClientUsage(user, Watchers: stream.Watchers)) : null;
 
     private Task RequestAsync(WatchStream stream, WatchRequest request, ServerCallContext context) => request.RequestUnionCase switch
     {

@@ -1,7 +1,8 @@
 using System.Net;
+using Kv.Actors.Metrics;
 using Kv.Gateway.Http2.Calls;
 
-namespace Kv.Gateway.Grpc;
+namespace Kv.Gateway;
 
 /// <summary>Calls of one client in the last minute.</summary>
 /// <param name="Client">Its address, with the port while it has few connections.</param>
@@ -16,12 +17,17 @@ internal sealed record ClientCalls(string Client, string? User, string Agent, in
 /// <param name="Times">Calls by duration: see <see cref="CallSamples.Quantile"/>. Empty for streams.</param>
 internal sealed record MethodCalls(string Path, double Calls, double[] Times);
 
+/// <summary>A call that has ended.</summary>
+/// <param name="Method">A gRPC path, or <c>PROTOCOL/KIND</c>.</param>
+/// <param name="Took">Null for a stream or a blocking query.</param>
+internal readonly record struct SampledCall(string Method, bool IsWrite, bool IsRead, EndPoint? Remote, string Agent, TimeSpan? Took);
+
 /// <summary>Estimates the busiest clients and the call durations from a sample of the last minute's calls. Thread-safe.</summary>
 /// <remarks>
 /// At low rates every call is sampled. At high rates one call in 2, 4, 8 … is sampled and weighted accordingly. A skipped call costs a multiplication and a
 /// comparison, because a hash of its start time serves as the random number.
 /// </remarks>
-/// <param name="userOf">Finds the user of a call; called once for each client.</param>
+/// <param name="userOf">Finds the user of a call; called until a client has one.</param>
 /// <param name="clock">Must use the same timestamps as the calls.</param>
 internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvider clock)
 {
@@ -42,6 +48,12 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     private uint _mask;                                        // a call is skipped if its hash has any of these bits
     private long _second;
     private int _inSecond;
+
+    /// <summary>All writes of protocols other than gRPC, which counts its own.</summary>
+    public Counter OtherWrites { get; } = new();
+
+    /// <summary>All reads of those protocols.</summary>
+    public Counter OtherReads { get; } = new();
 
     /// <summary>Whether a method changes keys, as far as its path tells.</summary>
     public static bool IsWrite(string path) => path is "/etcdserverpb.KV/Put" or "/etcdserverpb.KV/DeleteRange" or "/etcdserverpb.KV/Txn";
@@ -71,11 +83,28 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     /// <param name="started">Timestamp of its start.</param>
     public bool IsDue(long started) => ((uint)((ulong)started * Golden >> 32) & Volatile.Read(ref _mask)) == 0;
 
-    /// <summary>Records a sampled call that has ended.</summary>
+    /// <summary>Records a sampled gRPC call that has ended.</summary>
     public void Add(string path, in CallEnd end)
     {
+        var client = end.Client;
+        TimeSpan? took = end.Requested == 0 ? null : clock.GetElapsedTime(end.Requested);
+        Add(new SampledCall(path, IsWrite(path), IsRead(path), client.Remote, client.Header("user-agent") ?? "", took), () => userOf(client));
+    }
+
+    /// <summary>Counts a request of a protocol other than gRPC, and returns whether it is sampled.</summary>
+    /// <param name="started">Timestamp of its start.</param>
+    public bool Count(bool isWrite, long started)
+    {
+        var counter = isWrite ? OtherWrites : OtherReads;
+        counter.Add();
+        return IsDue(started + counter.Value);                 // pipelined requests may share a timestamp
+    }
+
+    /// <summary>Records a sampled call of any protocol.</summary>
+    public void Add(SampledCall call, Func<string?> findUser)
+    {
         var now = clock.GetTimestamp();
-        var connection = end.Client.Remote?.ToString() ?? "unix";
+        var connection = call.Remote?.ToString() ?? "unix";
         lock (_gate)
         {
             var weight = _mask + 1L;
@@ -92,24 +121,23 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
                 {
                     window.Clients[connection] = client = Find(connection) is { } known
                         ? new Client(known)
-                        : new Client(
-                            end.Client.Remote as IPEndPoint, userOf(end.Client),
-                            end.Client.Header("user-agent") is { } agent ? agent[..Math.Min(agent.Length, MaxAgent)] : "");
+                        : new Client(call.Remote as IPEndPoint, findUser(), call.Agent[..Math.Min(call.Agent.Length, MaxAgent)]);
                 }
             }
 
+            client.User ??= findUser();                        // a connection may log in after its first request
             client.Calls += weight;
-            client.Writes += IsWrite(path) ? weight : 0;
-            client.Reads += IsRead(path) ? weight : 0;
-            if (!window.Methods.TryGetValue(path, out var method))
+            client.Writes += call.IsWrite ? weight : 0;
+            client.Reads += call.IsRead ? weight : 0;
+            if (!window.Methods.TryGetValue(call.Method, out var method))
             {
-                window.Methods[path] = method = new Method();
+                window.Methods[call.Method] = method = new Method();
             }
 
             method.Calls += weight;
-            if (end.Requested != 0)
+            if (call.Took is { } took)
             {
-                var microseconds = (uint)Math.Min(uint.MaxValue, clock.GetElapsedTime(end.Requested, now).TotalMicroseconds);
+                var microseconds = (uint)Math.Min(uint.MaxValue, took.TotalMicroseconds);
                 method.Times[Math.Min(Times - 1, (int)(Math.Log2(Math.Max(1, microseconds)) * TimesPerDoubling))] += weight;
             }
         }
@@ -160,7 +188,7 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     {
         var all = parts.ToList();
         return new ClientCalls(
-            name, all[0].User, all[0].Agent, connections, all.Sum(static part => part.Calls),
+            name, all[^1].User, all[0].Agent, connections, all.Sum(static part => part.Calls),
             all.Sum(static part => part.Writes), all.Sum(static part => part.Reads));
     }
 
@@ -226,7 +254,7 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
 
         public IPAddress? Address { get; } = remote?.Address;
 
-        public string? User => user;
+        public string? User { get; set; } = user;
 
         public string Agent => agent;
 

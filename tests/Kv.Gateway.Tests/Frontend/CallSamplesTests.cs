@@ -1,11 +1,10 @@
 using System.Net;
 using Grpc.Core;
-using Kv.Gateway.Grpc;
 using Kv.Gateway.Http2.Calls;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
-namespace Kv.Gateway.Tests.Grpc;
+namespace Kv.Gateway.Tests;
 
 public sealed class CallSamplesTests
 {

@@ -1,0 +1,43 @@
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Tenants.Claims;
+
+/// <summary>Remembers the store's revision at earlier times. A sample never has a later revision than the cluster had, so no claim is cut short.</summary>
+/// <remarks>Samples are thinned out as they age: a year takes a few hundred.</remarks>
+internal sealed class RevisionSamples
+{
+    /// <summary>The gap before a sample is at most this part of its age.</summary>
+    private const int Precision = 20;
+
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
+
+    private readonly List<(MonotonicTime At, long Revision)> _samples = [];
+
+    public int Count => _samples.Count;
+
+    public void Add(MonotonicTime now, long revision)
+    {
+        if (_samples is [.., var last] && now.Since(last.At) < _interval)
+        {
+            return;
+        }
+
+        _samples.Add((now, revision));
+        for (var i = _samples.Count - 2; i > 0; i--)
+        {
+            var next = _samples[i + 1].At;
+            if (next.Since(_samples[i - 1].At) < now.Since(next) / Precision)
+            {
+                _samples.RemoveAt(i);
+            }
+        }
+    }
+
+    /// <summary>Returns a revision that is at least so old; 0 if none is known. It advances ten times in that period, which limits compactions.</summary>
+    public long Before(TimeSpan age, MonotonicTime now)
+    {
+        var step = Math.Max(1, (long)age.TotalNanoseconds / 10);
+        var cutoff = now.Nanoseconds - (now.Nanoseconds % step) - (long)age.TotalNanoseconds;
+        return _samples.FindLast(sample => sample.At.Nanoseconds <= cutoff).Revision;
+    }
+}

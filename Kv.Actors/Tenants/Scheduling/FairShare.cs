@@ -1,0 +1,217 @@
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Tenants.Scheduling;
+
+/// <summary>Decides when the requests of tenants run on one member. It has no clock and no lock.</summary>
+/// <remarks>
+/// <para>A request costs the time for which it ran, divided by weight among all that ran with it. Each tenant has a token bucket of such time:</para>
+/// <code>
+///  active tenants           share of each busy one
+///  busy                     everything
+///  busy, busy               50 %
+///  busy, quiet              40 %    the cluster is idle most of the time, because an entry that has begun delays all behind it
+///  busy, busy, quiet        20 %
+/// </code>
+/// <para>All members apply every write, so a tenant's share is divided among the members on which it is busy.</para>
+/// </remarks>
+/// <param name="busyShare">The part of the time that the busy tenants get together while a quiet one is active.</param>
+/// <param name="maxWait">The time after which a waiting request is refused.</param>
+internal sealed class FairShare(double busyShare, TimeSpan maxWait)
+{
+    /// <summary>Limit of a cost as a multiple of the weight. Beyond it, the request has only waited, such as for a disk or an election.</summary>
+    private const int MaxSlowdown = 8;
+
+    private static readonly TimeSpan _soleWindow = TimeSpan.FromMilliseconds(50), _burst = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _memory = TimeSpan.FromSeconds(2), _longestPause = TimeSpan.FromSeconds(2), _reportLife = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<int, TenantQueue> _queues = [];
+    private readonly Dictionary<ulong, (TenantActivity Report, MonotonicTime At)> _peers = [];
+    private TimeSpan _running;
+    private double _progress;                                  // the integral of time over the running weight
+    private MonotonicTime _progressAt;
+    private int _active;
+    private int _busy;
+
+    /// <summary>The running weight at which a tenant's next request waits, while other tenants are active.</summary>
+    public static TimeSpan SharedWindow { get; } = TimeSpan.FromMilliseconds(3);
+
+    public IEnumerable<TenantQueue> Queues => _queues.Values;
+
+    private bool IsShared => _active > 1;
+
+    public TenantQueue QueueOf(int tenant)
+    {
+        if (!_queues.TryGetValue(tenant, out var queue))
+        {
+            _queues[tenant] = queue = new TenantQueue(tenant);
+        }
+
+        return queue;
+    }
+
+    /// <summary>Counts a request, which makes its tenant active.</summary>
+    public void Arrive(TenantQueue queue, MonotonicTime now)
+    {
+        queue.Requests++;
+        queue.ActiveUntil = now.Plus(_memory);
+        _active += queue.IsActive ? 0 : 1;
+        queue.IsActive = true;
+    }
+
+    /// <summary>Starts a request if it need not wait.</summary>
+    public bool TryStart(Ticket ticket, MonotonicTime now)
+    {
+        ticket.Since = now;
+        if (ticket.Queue.Waiting > 0 || !CanStart(ticket.Queue, now))
+        {
+            return false;
+        }
+
+        Start(ticket, now);
+        return true;
+    }
+
+    /// <summary>Takes the next waiting request that has now started or has an error; null if there is none.</summary>
+    public Ticket? TakeNext(TenantQueue queue, MonotonicTime now)
+    {
+        if (queue.Peek() is not { } ticket)
+        {
+            return null;
+        }
+
+        var waited = now.Since(ticket.Since);
+        if (ticket.Aborted.IsCancellationRequested)
+        {
+            ticket.Error = KvError.Canceled;
+        }
+        else if (waited > maxWait)
+        {
+            ticket.Error = KvError.RequestTooManyRequests;
+            queue.Refusals++;
+        }
+        else if (CanStart(queue, now))
+        {
+            Start(ticket, now);
+        }
+        else
+        {
+            return null;
+        }
+
+        queue.Waited += waited;
+        queue.Remove();
+        return ticket;
+    }
+
+    /// <summary>Ends a request that has started, and charges its cost.</summary>
+    public void Finish(Ticket ticket, MonotonicTime now)
+    {
+        Advance(now);
+        _running -= ticket.Weight;
+        ticket.Queue.Running -= ticket.Weight;
+        var shared = ticket.Weight * Math.Min(MaxSlowdown, _progress - ticket.StartedAt);
+        Charge(ticket.Queue, shared > ticket.Measured ? shared : ticket.Measured, now);
+    }
+
+    /// <summary>Charges time to a tenant.</summary>
+    public void Charge(TenantQueue queue, TimeSpan cost, MonotonicTime now)
+    {
+        queue.Used += cost;
+        if (!IsShared)
+        {
+            return;
+        }
+
+        Repay(queue, now);
+        queue.Debt += cost;
+        if (queue.Debt > _burst)
+        {
+            var limit = _burst + (_longestPause * ShareOf(queue));
+            queue.Debt = queue.Debt < limit ? queue.Debt : limit;
+            queue.BusyUntil = now.Plus(_memory);
+        }
+    }
+
+    /// <summary>Returns the time until a tenant is within its share again; zero if it is.</summary>
+    public TimeSpan PauseOf(TenantQueue queue, MonotonicTime now)
+    {
+        if (!IsShared || queue.Debt <= _burst)
+        {
+            return TimeSpan.Zero;
+        }
+
+        Repay(queue, now);
+        return queue.Debt <= _burst ? TimeSpan.Zero : (queue.Debt - _burst) / ShareOf(queue);
+    }
+
+    public void Receive(TenantActivity report, MonotonicTime now) => _peers[report.Member] = (report, now);
+
+    /// <summary>Counts the active and busy tenants of the cluster again. Call it several times a second. O(tenants).</summary>
+    /// <returns>The report for the peers.</returns>
+    public TenantActivity Refresh(ulong self, MonotonicTime now)
+    {
+        foreach (var queue in _queues.Values)
+        {
+            queue.IsActive = now < queue.ActiveUntil || queue.Waiting > 0;
+            queue.IsBusy = queue.IsActive && now < queue.BusyUntil;
+            queue.BusyPeers = 0;
+        }
+
+        var own = new TenantActivity(self, IdsWhere(static queue => queue.IsActive), IdsWhere(static queue => queue.IsBusy));
+        foreach (var (report, _) in _peers.Values.Where(peer => now.Since(peer.At) < _reportLife))
+        {
+            Include(report);
+        }
+
+        _active = _queues.Values.Count(static queue => queue.IsActive);
+        _busy = _queues.Values.Count(static queue => queue.IsBusy);
+        return own;
+    }
+
+    private int[] IdsWhere(Func<TenantQueue, bool> test) => [.. _queues.Values.Where(test).Select(static queue => queue.Id).Order()];
+
+    private void Include(TenantActivity report)
+    {
+        foreach (var queue in report.Active.Select(QueueOf))
+        {
+            queue.IsActive = true;
+        }
+
+        foreach (var queue in report.Busy.Select(QueueOf))
+        {
+            queue.IsBusy = true;
+            queue.BusyPeers++;
+        }
+    }
+
+    private double ShareOf(TenantQueue queue)
+    {
+        var rivals = queue.IsBusy ? _busy : _busy + 1;
+        var total = _active > rivals ? busyShare : 1;
+        return total / (rivals * (queue.BusyPeers + 1));
+    }
+
+    private bool CanStart(TenantQueue queue, MonotonicTime now) =>
+        queue.Running < (IsShared ? SharedWindow : _soleWindow) && PauseOf(queue, now) == TimeSpan.Zero;
+
+    private void Start(Ticket ticket, MonotonicTime now)
+    {
+        Advance(now);
+        _running += ticket.Weight;
+        ticket.Queue.Running += ticket.Weight;
+        ticket.StartedAt = _progress;
+    }
+
+    private void Advance(MonotonicTime now)
+    {
+        _progress = _running == TimeSpan.Zero ? 0 : _progress + (now.Since(_progressAt) / _running);
+        _progressAt = now;
+    }
+
+    private void Repay(TenantQueue queue, MonotonicTime now)
+    {
+        var earned = now.Since(queue.DebtAt) * ShareOf(queue);
+        queue.Debt = queue.Debt > earned ? queue.Debt - earned : TimeSpan.Zero;
+        queue.DebtAt = now;
+    }
+}

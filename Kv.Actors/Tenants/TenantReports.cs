@@ -1,0 +1,105 @@
+using Kv.Actors.Auth;
+using Kv.Actors.Metrics;
+using Kv.Actors.Model;
+using Kv.Actors.Requests;
+using Kv.Actors.State;
+using Kv.Actors.Tenants.Admission;
+using Kv.Actors.Tenants.Records;
+
+namespace Kv.Actors.Tenants;
+
+/// <summary>Collects the usage of tenants for the command, the web UI and the metrics. Thread-safe.</summary>
+internal sealed class TenantReports(RunningCore node, TenantScheduler scheduler, OpenClients clients, TenantHistory history, TenantPeers peers)
+{
+    private StoreRoot Root => node.Setup.Member.PublishedState.Current;
+
+    /// <summary>Returns the tenants that a user may see: all for root, and otherwise the user's own.</summary>
+    public static IReadOnlyList<Tenant> VisibleTo(StoreRoot root, string user)
+    {
+        if (root.CheckAdmin(new AuthCaller(user, root.Auth.Revision)) == KvError.None)
+        {
+            return root.Tenants.All;
+        }
+
+        return root.Tenants.OfUser(user) is { } own ? [own] : [];
+    }
+
+    /// <summary>Reports on some tenants of a state, with the loads of all members.</summary>
+    public async Task<TenantList> ListAsync(StoreRoot root, IReadOnlyList<Tenant> tenants)
+    {
+        if (tenants.Count == 0)
+        {
+            return new TenantList([], []);
+        }
+
+        var answers = await peers.AskLoadsAsync().ConfigureAwait(false);
+        var full = await history.FindFullAsync().ConfigureAwait(false);
+        var claimants = full.ToDictionary(static entry => entry.Tenant.Id, static entry => entry.Claimant);
+        var loads = answers.SelectMany(static answer => answer.Loads ?? []).Concat(LocalLoads()).ToLookup(static load => load.Id);
+        var reports = tenants.Select(tenant => Report(root, tenant, [.. loads[tenant.Id]], claimants.GetValueOrDefault(tenant.Id)));
+        var warnings = answers
+            .Where(static answer => answer.Loads is null)
+            .Select(static answer => $"member {answer.Member.Name} ({answer.Member.Id}) does not answer, so its clients and requests are missing");
+        return new TenantList([.. reports], [.. warnings]);
+    }
+
+    /// <summary>Returns this member's load for each tenant.</summary>
+    public TenantLoad[] LocalLoads() => LocalLoads(Root.Tenants);
+
+    /// <summary>Sets this member's series, before a scrape.</summary>
+    public void UpdateMetrics(TenantMetrics metrics)
+    {
+        var root = Root;
+        metrics.Retain([.. root.Tenants.All.Select(static tenant => tenant.Name)]);
+        foreach (var (tenant, load) in root.Tenants.All.Zip(LocalLoads(root.Tenants)))
+        {
+            var name = tenant.Name;
+            metrics.Bytes.With(name).Set(root.TenantSpace.BytesOf(tenant));
+            metrics.QuotaBytes.With(name).Set(tenant.QuotaBytes);
+            metrics.HeldByOthers.With(name).Set(history.IsHeldByOthers(tenant));
+            metrics.Keys.With(name).Set(KeysOf(root, tenant));
+            metrics.Leases.With(name).Set(root.TenantSpace.LeasesOf(tenant));
+            metrics.Watchers.With(name).Set(load.Watchers);
+            metrics.Connections.With(name).Set(load.Connections);
+            metrics.Requests.With(name).Set(load.Requests);
+            metrics.Refusals.With(name).Set(load.Refusals);
+            metrics.UsedSeconds.With(name).Set(load.UsedSeconds);
+            metrics.WaitedSeconds.With(name).Set(load.WaitedSeconds);
+        }
+    }
+
+    private static long KeysOf(StoreRoot root, Tenant tenant) => root.TenantSpace.RangesOf(tenant).Sum(root.Kv.Count);
+
+    private TenantLoad[] LocalLoads(TenantSet tenants)
+    {
+        var open = clients.List().ToLookup(client => tenants.OfUser(client.User)?.Id ?? 0);
+        return
+        [
+            .. tenants.All.Select(tenant => scheduler.LoadOf(tenant) with
+            {
+                Connections = open[tenant.Id].Sum(static client => client.Connections),
+                Watchers = open[tenant.Id].Sum(static client => client.Watchers),
+            }),
+        ];
+    }
+
+    private TenantReport Report(StoreRoot root, Tenant tenant, TenantLoad[] loads, string? heldBy) => new(
+        tenant.Name,
+        tenant.Prefixes,
+        tenant.Subtrees,
+        tenant.Users,
+        tenant.QuotaBytes,
+        tenant.HistorySeconds,
+        root.TenantSpace.BytesOf(tenant),
+        KeysOf(root, tenant),
+        root.TenantSpace.LeasesOf(tenant),
+        loads.Sum(static load => load.Watchers),
+        loads.Sum(static load => load.Connections),
+        loads.Sum(static load => load.Requests),
+        loads.Sum(static load => load.Refusals),
+        Math.Round(loads.Sum(static load => load.UsedSeconds), 6),
+        Math.Round(loads.Sum(static load => load.WaitedSeconds), 6),
+        history.ClaimOf(root, tenant),
+        root.TenantSpace.IsFull(tenant),
+        heldBy);
+}

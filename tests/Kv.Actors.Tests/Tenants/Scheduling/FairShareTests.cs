@@ -1,0 +1,118 @@
+using Kv.Actors.Model;
+using Kv.Actors.Tenants.Scheduling;
+using Kv.Testing;
+using Xunit;
+
+namespace Kv.Actors.Tests.Tenants.Scheduling;
+
+/// <summary>Runs closed loops of clients against a model of a member that executes one request at a time.</summary>
+public sealed class FairShareTests
+{
+    private static readonly TimeSpan _step = TimeSpan.FromMicroseconds(100), _length = TimeSpan.FromSeconds(10);
+
+    [Fact]
+    public void A_tenant_that_is_alone_gets_all_the_time() => Assert.InRange(Run([new Team(1, Clients: 100, Steps: 50)])[0], 0.99, 1);
+
+    [Fact]
+    public void Busy_tenants_get_equal_time_whatever_their_clients_and_requests() => Assert.All(TestSeeds.Of(8, 200), static seed =>
+    {
+        var random = new Prng((ulong)seed);
+        var shares = Run([new Team(1, Clients: 10, random.NextInt(5, 100)), new Team(2, Clients: 1000, random.NextInt(1, 100))]);
+
+        Assert.All(shares, static share => Assert.InRange(share, 0.4, 0.6));
+    });
+
+    [Theory]
+    [InlineData(new[] { 2 }, new int[0], 0.4)]                 // a quiet tenant
+    [InlineData(new[] { 2 }, new[] { 2 }, 0.5)]                // a busy one
+    [InlineData(new[] { 2, 3 }, new[] { 2 }, 0.2)]             // both
+    [InlineData(new[] { 1, 2 }, new[] { 1 }, 0.2)]             // a quiet one, and this tenant's own load
+    [InlineData(new[] { 1 }, new[] { 1 }, 1)]
+    public void The_tenants_of_another_member_count(int[] active, int[] busy, double expected)
+    {
+        var shares = Run([new Team(1, Clients: 16, Steps: 50)], new TenantActivity(Member: 2, active, busy));
+
+        Assert.Equal(expected, shares[0], tolerance: 0.02);
+    }
+
+    [Fact]
+    public void The_wait_for_an_election_is_not_charged()
+    {
+        var share = new FairShare(0.4, _length);
+        var ticket = new Ticket(share.QueueOf(1), _step);
+        share.TryStart(ticket, default);
+        share.Finish(ticket, default(MonotonicTime).Plus(_length));
+
+        Assert.Equal(8 * _step, ticket.Queue.Used);
+    }
+
+    [Fact]
+    public void A_small_request_overtakes_large_ones_and_abandoned_or_late_ones_never_run()
+    {
+        var share = new FairShare(0.4, _length);
+        var queue = share.QueueOf(1);
+        var small = new Ticket(queue, _step);
+        queue.Add(new Ticket(queue, _length) { Aborted = new CancellationToken(canceled: true) });
+        queue.Add(new Ticket(queue, _length));
+        queue.Add(small);
+
+        Assert.Same(small, share.TakeNext(queue, default));
+        Assert.Equal(KvError.Canceled, share.TakeNext(queue, default)!.Error);
+        Assert.Equal(KvError.RequestTooManyRequests, share.TakeNext(queue, default(MonotonicTime).Plus(2 * _length))!.Error);
+        Assert.Equal(_step, queue.Running);
+    }
+
+    /// <summary>Returns the part of the time in which the member has worked for each team. Requests take twice as long as they are estimated.</summary>
+    private static double[] Run(Team[] teams, TenantActivity? peer = null)
+    {
+        var share = new FairShare(0.4, maxWait: TimeSpan.FromHours(1));
+        var (running, worked, done) = (new Queue<Ticket>(), new int[teams.Length], 0);
+        MonotonicTime now = default;
+        teams.SelectMany(static team => Enumerable.Repeat(team, team.Clients)).ToList().ForEach(Send);
+        for (var step = 0; step < _length / _step; step++)
+        {
+            if (step % 2500 == 0)
+            {
+                share.Receive(peer ?? new TenantActivity(2, [], []), now);
+                share.Refresh(self: 1, now);
+            }
+
+            Array.ForEach(teams, StartWaiting);
+            now = now.Plus(_step);
+            if (running.TryPeek(out var first))
+            {
+                Work(teams[first.Queue.Id - 1]);
+            }
+        }
+
+        return Array.ConvertAll(worked, static steps => steps * _step / _length);
+
+        void Send(Team team)
+        {
+            var queue = share.QueueOf(team.Id);
+            share.Arrive(queue, now);
+            queue.Add(new Ticket(queue, team.Steps * _step / 2));
+        }
+
+        void StartWaiting(Team team)
+        {
+            while (share.TakeNext(share.QueueOf(team.Id), now) is { } ticket)
+            {
+                running.Enqueue(ticket);
+            }
+        }
+
+        void Work(Team team)
+        {
+            worked[team.Id - 1]++;
+            if (++done == team.Steps)
+            {
+                done = 0;
+                share.Finish(running.Dequeue(), now);
+                Send(team);
+            }
+        }
+    }
+
+    private sealed record Team(int Id, int Clients, int Steps);
+}
