@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using Kv.Interop.Tenants;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -54,6 +56,22 @@ public sealed class DataFormatTests
         Assert.True(files.HasMigrated);
         Assert.True(files.DeadRecords().Length > 2);
         Assert.Contains(files.DeadRecords(), static dead => dead > 0);
+    }
+
+    [InteropFact("tar")]
+    public async Task Data_version_4_opens_with_its_tenants_their_leases_and_their_claims()
+    {
+        var format = Path.Combine(_formats, "format-2-version-4");
+        await using var one = await StartAsync(format, "one", "one");
+
+        var expected = await File.ReadAllTextAsync(Path.Combine(format, "tenants.json"));
+        Assert.Equal(Stored(expected), Stored(await one.RunAsync("kvactors tenant list -w json --user root:change-me")));
+
+        static IEnumerable<string> Stored(string list)
+        {
+            string[] names = ["name", "prefixes", "subtrees", "users", "quotaBytes", "historySeconds", "bytes", "keys", "leases", "claimedRevision"];
+            return JsonNode.Parse(list)!["tenants"]!.AsArray().SelectMany(tenant => names.Select(name => $"{name} {tenant![name]}"));
+        }
     }
 
     /// <summary>Release 0.1.0 compresses the older of its two checkpoints when it is large.</summary>

@@ -29,7 +29,7 @@ internal static partial class Manual
         "bash",
         ["-e", "-o", "pipefail", "-c", $"cd '{folder}'\n{commands}"],
         variables: new Dictionary<string, string> { ["PATH"] = string.Join(':', [.. path, Environment.GetEnvironmentVariable("PATH")]), ["ETCDCTL_API"] = "3" },
-        limit: TimeSpan.FromMinutes(2))).Succeeded();
+        limit: TimeSpan.FromMinutes(6))).Succeeded();
 
     [GeneratedRegex(@"(?<=\n```bash\n).*?(?=\n```)", RegexOptions.Singleline)]
     private static partial Regex Block { get; }

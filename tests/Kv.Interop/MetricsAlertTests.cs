@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Interop.Tenants;
 using Kv.Testing;
 using Kv.Testing.Network;
 using Kv.Testing.Processes;
@@ -97,6 +98,19 @@ public sealed partial class MetricsAlertTests : IDisposable
         await prometheus.FiredAsync("KvDiskSlow");
         await disk.ThawAsync();
         (await waiting).Dispose();
+    }
+
+    [InteropFact("prometheus", "etcdctl")]
+    public async Task Alerts_fire_when_a_tenant_is_full_because_of_the_operators_retention()
+    {
+        await using var server = await KvServer.StartAsync("--auto-compaction-retention=1h");
+        await server.RunAsync("kvactors tenant add web --prefix consul/kv/web/ --quota 10kB");
+        await PutAsync(server.Url, bytes: 6000, key: "consul/kv/web/k");
+        await PutAsync(server.Url, bytes: 6000, key: "consul/kv/web/k");
+        await using var prometheus = await StartPrometheusAsync([server.Endpoint]);
+
+        await prometheus.FiredAsync("KvTenantNearlyFull", "KvTenantFullByOtherClaims");
+        await server.LogHasAsync("a tenant has reached its quota because others claim its history");
     }
 
     /// <summary>A member's data is modified on disk. Only a comparison can detect this; the other members then repair it.</summary>

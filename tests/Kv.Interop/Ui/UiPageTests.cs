@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Kv.Interop.Tenants;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
@@ -66,6 +67,18 @@ public sealed class UiPageTests : IDisposable
         var port = FreePorts.Next();
         await using var server = await KvServer.StartAsync("--enable-zookeeper", $"--listen-zookeeper-urls=http://127.0.0.1:{port}");
         (await Command.RunAsync("node", [Script("zookeeper.js"), server.Url, $"{port}"], limit: _patience)).Succeeded();
+    }
+
+    [InteropFact("chromium", "etcdctl")]
+    public async Task The_web_ui_shows_tenants()
+    {
+        await using var server = await KvServer.StartAsync();
+        await server.RunAsync("""
+            kvactors tenant add shop --prefix '<img src=x>/' --quota 1GiB --history 1h
+            kvactors tenant add web --prefix consul/kv/web/ --quota 100
+            etcdctl put consul/kv/web/k 1; etcdctl put consul/kv/web/k 2
+            """);
+        (await Command.RunAsync("node", [Script("tenants.js"), server.Url], limit: _patience)).Succeeded();
     }
 
     private async Task VisitAsync(string plan, KvServer[] members)
