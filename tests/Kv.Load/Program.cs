@@ -8,6 +8,7 @@ using Kv.Load.Consul;
 using Kv.Load.Events;
 using Kv.Load.Latency;
 using Kv.Load.Servers;
+using Kv.Load.Tenants;
 using Kv.Load.Workloads;
 
 KeyExchange.AskAsGoDoes();
@@ -236,6 +237,25 @@ fill.SetAction(async (parsed, _) =>
     return 0;
 });
 
+var subject = new Argument<string>("what") { Description = "What to measure." }.AcceptOnlyFromAmong("latency", "shares", "cost");
+var withoutTenants = new Option<bool>("--without-tenants") { Description = "For latency and cost: the teams only have permissions." };
+var tenants = new Command("tenants", "Measures tenants on three members. The baseline of cost is the same build, unless another is given.")
+{
+    subject, rounds, seconds, gateway, baseline, dataRoot, withoutTenants,
+};
+tenants.SetAction((parsed, _) =>
+{
+    var kind = ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None);
+    var other = parsed.GetValue(baseline) == "etcd" ? kind : kind with { Build = parsed.GetValue(baseline)! };
+    var sharing = new TenantSharing(kind, Path.GetFullPath(parsed.GetValue(dataRoot)!), TimeSpan.FromSeconds(parsed.GetValue(seconds)));
+    return parsed.GetValue(subject) switch
+    {
+        "latency" => sharing.MeasureLatencyAsync(!parsed.GetValue(withoutTenants)),
+        "shares" => sharing.MeasureSharesAsync(),
+        _ => sharing.MeasureCostAsync(other, !parsed.GetValue(withoutTenants), parsed.GetValue(rounds)),
+    };
+});
+
 var workloads = new Command("workloads", "Lists the workloads.");
 workloads.SetAction(_ => Console.WriteLine(list));
 
@@ -254,6 +274,7 @@ return await new RootCommand($"Load generator for anything that speaks the etcd 
     projection,
     footprint,
     fill,
+    tenants,
     workloads,
 }.Parse(args).InvokeAsync();
 

@@ -18,7 +18,7 @@ internal sealed class ServerProcess : StartedServer
         Server = server;
         Client = new IPEndPoint(IPAddress.Loopback, server.Port);
         server.Build = kind.Build;
-        server.Launcher = kind.Launcher;
+        server.Launcher = [.. server.Launcher, .. kind.Launcher];
         server.UseFlags([.. kind.Arguments, .. kind.Security.Flags, "--log-level=warn", "--quota-backend-bytes=8589934592"]);
         Relaunch(empty: false);
     }
