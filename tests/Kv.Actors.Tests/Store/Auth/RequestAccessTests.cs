@@ -1,3 +1,4 @@
+using Google.Protobuf.Reflection;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Authpb;
@@ -126,7 +127,8 @@ public sealed class RequestAccessTests
         Assert.All(bodies, static field =>
         {
             var request = new InternalRaftRequest();
-            field.Accessor.SetValue(request, field.MessageType.Parser.ParseFrom([]));
+            object emptyBody = field.FieldType == FieldType.String ? "" : field.MessageType.Parser.ParseFrom([]);
+            field.Accessor.SetValue(request, emptyBody);
             Assert.Equal(field.Name == "authenticate" ? KvError.None : KvError.UserEmpty, Check(request, ""));
         });
     }

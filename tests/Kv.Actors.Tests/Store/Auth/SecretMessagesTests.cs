@@ -22,7 +22,8 @@ public sealed class SecretMessagesTests
             .ToList();
         Assert.True(secretive.Count >= 6, $"{secretive.Count} messages with secrets");
         Assert.All(secretive, static type => Assert.DoesNotContain(Secret, Filled(type).ToString()!, StringComparison.Ordinal));
-        Assert.All(InternalRaftRequest.Descriptor.Oneofs[0].Fields.Where(field => secretive.Contains(field.MessageType)), static field =>
+        var bodies = InternalRaftRequest.Descriptor.Oneofs[0].Fields.Where(static field => field.FieldType == FieldType.Message);
+        Assert.All(bodies.Where(field => secretive.Contains(field.MessageType)), static field =>
         {
             var request = new InternalRaftRequest();
             field.Accessor.SetValue(request, Filled(field.MessageType));
