@@ -1,5 +1,8 @@
 using Google.Protobuf;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Raft;
 
 namespace Kv.Actors.Replication;
 
@@ -17,6 +20,36 @@ internal static class RequestReader
     {
         var request = Parse(data);
         RequestEncoder.Share(request, data);
+        return request;
+    }
+
+    /// <summary>Like <see cref="Read"/>, but the value of a large put stays in <paramref name="data"/>, which must never change.</summary>
+    /// <remarks>A copy would fault in new pages on the thread that all other requests wait for.</remarks>
+    public static InternalRaftRequest ReadInPlace(ReadOnlyMemory<byte> data)
+    {
+        // Members encode fields in the order of their numbers, so a put begins with its key and its value.
+        var outer = new ProtoReader(data);
+        if (data.Length < ValueSegments.LargeValueBytes || outer.NextField() != InternalRaftRequest.PutFieldNumber)
+        {
+            return Read(data);
+        }
+
+        var inner = new ProtoReader(outer.Bytes());
+        if (inner.NextField() != PutRequest.KeyFieldNumber || !inner.HasBytes)
+        {
+            return Read(data);
+        }
+
+        var key = inner.Bytes();
+        if (inner.NextField() != PutRequest.ValueFieldNumber || !inner.HasBytes)
+        {
+            return Read(data);
+        }
+
+        var put = new PutRequest { Key = ByteString.CopyFrom(key.Span), Value = UnsafeByteOperations.UnsafeWrap(inner.Bytes()) };
+        put.MergeFrom(inner.Rest.Span);
+        var request = Parse(outer.Rest);
+        request.Put = put;
         return request;
     }
 

@@ -274,7 +274,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     {
         // A request proposed on this member is still available in decoded form. All other members decode its bytes.
         var proposal = _setup.Member.Waiting.Take(RequestIds.Read(entry.Data), entry.Data.Span);
-        var request = proposal?.Request ?? RequestReader.Read(entry.Data);
+        var request = proposal?.Request ?? RequestReader.ReadInPlace(entry.Data);
         // Hash the state before the compaction, so that all members hash the same data. Not during replay.
         var before = request.BodyCase == InternalRaftRequest.BodyOneofCase.Compaction && IsNew(entry.Index) ? _machine.Store.Publish() : null;
         var keysBefore = _machine.Store.Stats.Keys;

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Kv.Actors.Model;
 
 /// <summary>Copies values into arrays of up to a megabyte, the segments, so that the collector has few objects to scan and none to move.</summary>
@@ -26,7 +28,7 @@ internal sealed class ValueSegments : IValueKeeper
     /// <inheritdoc/>
     public ValuePlace Keep(ReadOnlySpan<byte> message, int at, int length) => Add(message.Slice(at, length));
 
-    /// <summary>Copies a value, unless it is in <see cref="RequestMemory"/> or is a large value that fills its array.</summary>
+    /// <summary>Copies a value, unless it is in <see cref="RequestMemory"/> or is a large value that nearly fills its array.</summary>
     /// <param name="value">The value, which must not be modified afterwards.</param>
     internal ValuePlace Add(ReadOnlyMemory<byte> value)
     {
@@ -35,9 +37,9 @@ internal sealed class ValueSegments : IValueKeeper
             return place;
         }
 
-        if (value.Length >= LargeValueBytes && System.Runtime.InteropServices.MemoryMarshal.TryGetArray(value, out var own) && own.Count == own.Array!.Length)
+        if (value.Length >= LargeValueBytes && MemoryMarshal.TryGetArray(value, out var own) && own.Array!.Length - own.Count <= own.Count / 16)
         {
-            return new ValuePlace(own.Array, 0, own.Count);
+            return new ValuePlace(own.Array, own.Offset, own.Count);
         }
 
         return Add(value.Span);

@@ -14,6 +14,9 @@ internal ref struct ProtoReader(ReadOnlyMemory<byte> source)
     /// <summary>Whether the current field has a length and bytes.</summary>
     public readonly bool HasBytes => _wireType == 2;
 
+    /// <summary>The bytes that have not been read.</summary>
+    public readonly ReadOnlyMemory<byte> Rest => _source[_position..];
+
     /// <summary>Moves to the next field.</summary>
     /// <returns>The field's number, or 0 at the end.</returns>
     public int NextField()

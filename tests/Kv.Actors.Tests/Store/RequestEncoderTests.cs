@@ -108,4 +108,21 @@ public sealed class RequestEncoderTests
 
         return txn;
     }
+
+    [Theory]
+    [InlineData(1, ValueSegments.LargeValueBytes, true)]
+    [InlineData(0, ValueSegments.LargeValueBytes, false)]
+    [InlineData(ValueSegments.LargeValueBytes, 0, false)]
+    [InlineData(1, 1000, false)]
+    public void A_large_put_is_read_without_a_copy_of_its_value(int keyBytes, int valueBytes, bool isInPlace)
+    {
+        var put = new PutRequest { Key = ByteString.CopyFrom(new byte[keyBytes]), Value = ByteString.CopyFrom(new byte[valueBytes]), Lease = 7, PrevKv = true };
+        var request = new InternalRaftRequest { Header = new RequestHeader { Id = 5, User = "shop" }, Put = put };
+        var encoded = request.ToByteArray();
+
+        var read = RequestReader.ReadInPlace(encoded);
+
+        Assert.Equal(request, read);
+        Assert.Equal(isInPlace, read.Put.Value.Span.Overlaps(encoded));
+    }
 }

@@ -41,7 +41,9 @@ public sealed class ValueSegmentsTests
     {
         var own = new byte[ValueSegments.LargeValueBytes];
         Assert.Same(own, _segments.Add(own.AsMemory()).Holder);
-        var part = new byte[ValueSegments.LargeValueBytes + 1].AsMemory(1);
+        var entry = new byte[ValueSegments.LargeValueBytes + 100];
+        Assert.Equal(new ValuePlace(entry, 100, own.Length), _segments.Add(entry.AsMemory(100)));
+        var part = new byte[2 * own.Length].AsMemory(own.Length);
         Assert.Equal(part.Length, ((byte[])_segments.Add(part).Holder).Length);
     }
 }
