@@ -35,6 +35,9 @@ public sealed class HeapTrimmer : IDisposable
     /// <summary>A heap with up to this many bytes of objects is compacted, if that frees at least as much.</summary>
     public const long MovableBytes = 48 << 20;
 
+    /// <summary>A heap up to this size is compacted at the first poll. Most of it is garbage of the start, which an idle process never collects.</summary>
+    private const long StartBytes = 16 << 20;
+
     private const int StablePolls = 3;
     private const int YoungCollections = 4;                    // per step, which gives twenty in five steps
     private readonly Heap _heap;
@@ -43,6 +46,7 @@ public sealed class HeapTrimmer : IDisposable
     private long _highest;
     private int _stablePolls;
     private int _left;
+    private bool _hasPolled;
 
     /// <summary>Starts polling the heap.</summary>
     /// <param name="heap">The process's heap.</param>
@@ -71,6 +75,12 @@ public sealed class HeapTrimmer : IDisposable
 
     private void Poll()
     {
+        if (!_hasPolled && _heap.InUse() <= StartBytes)
+        {
+            _heap.Compact();
+        }
+
+        _hasPolled = true;
         if (_left > 0)
         {
             Step();

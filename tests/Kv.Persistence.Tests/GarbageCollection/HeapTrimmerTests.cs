@@ -25,6 +25,14 @@ public sealed class HeapTrimmerTests : IDisposable
     }
 
     [Fact]
+    public void The_garbage_of_the_start_is_returned_once()
+    {
+        _inUse = 10 << 20;
+        Pass(TimeSpan.FromMinutes(1));
+        Assert.Equal(1, _compacted);
+    }
+
+    [Fact]
     public void The_heap_is_trimmed_once_for_each_burst()
     {
         _committed = 4 * Small;
