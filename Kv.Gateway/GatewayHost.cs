@@ -1,5 +1,6 @@
 using System.Net;
 using Kv.Actors.Metrics;
+using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Gateway.AspNetCore;
 using Kv.Gateway.Config;
@@ -38,7 +39,8 @@ internal static class GatewayHost
         var kestrel = CreateKestrelOptions(options);
         var memory = protocols.Context.Memory;
         var dispatcher = new Http2Dispatcher(protocols.Etcd.Server, log) { Pipeline = pipeline };
-        listeners.ForEach(new ListenerBinder(kestrel, tls, memory, Http2Server(options, memory, dispatcher)).Add);
+        var connections = new ConnectionLimit(() => node().Settings.MaxConnections, log, TimeProvider.System);
+        listeners.ForEach(new ListenerBinder(kestrel, tls, memory, connections, Http2Server(options, memory, dispatcher)).Add);
         var sockets = CreateSocketFactory(options, open ?? Task.CompletedTask, log, libraries);
         return new GatewayServer(new KestrelServer(Options.Create(kestrel), sockets, libraries), pipeline, protocols, stopping);
     }
@@ -119,6 +121,7 @@ internal static class GatewayHost
         var sockets = new SocketTransportOptions
         {
             UnsafePreferInlineScheduling = !options.UseAspNetCoreGrpc,
+            MaxReadBufferSize = MemoryBudget.OfProcess.ClientQueueBytes,
             CreateBoundListenSocket = ListenSockets.Of(options).Bind,
         };
         var reserve = HandleReserve.OfProcess();

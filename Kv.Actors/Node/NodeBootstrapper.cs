@@ -11,6 +11,7 @@ using Kv.Actors.Lease;
 using Kv.Actors.Lineages;
 using Kv.Actors.Messaging;
 using Kv.Actors.Metrics;
+using Kv.Actors.Model;
 using Kv.Actors.Monitoring;
 using Kv.Actors.Remoting;
 using Kv.Actors.Replication;
@@ -30,9 +31,6 @@ namespace Kv.Actors.Node;
 /// </summary>
 internal sealed class NodeBootstrapper
 {
-    /// <summary>Bytes of the log that a start may have read but not yet applied.</summary>
-    private const long MaxReadAheadBytes = 64 << 20;
-
     /// <summary>Added to the election timeout to give the timeout of one connection attempt, as in etcd.</summary>
     private static readonly TimeSpan _connectMargin = TimeSpan.FromSeconds(1);
 
@@ -151,7 +149,7 @@ internal sealed class NodeBootstrapper
         storage.Disk = _disk;
         storage.Executor = _host.Executor;
         storage.Clock = _host.Clock;
-        storage.ReplayThrottle = _host.Executor.HasThreads ? new ReplayThrottle(RaftActor.Id, MaxReadAheadBytes) : null;
+        storage.ReplayThrottle = _host.Executor.HasThreads ? new ReplayThrottle(RaftActor.Id, MemoryBudget.OfProcess.LogBytes) : null;
         storage.WalObserver = new WalObserver(_metrics, _wait, system);
         storage.CheckpointObserver = new CheckpointMetrics(_metrics);
         return (system, transport);
@@ -199,6 +197,8 @@ internal sealed class NodeBootstrapper
                 member.Waiting, member.Status, member.PublishedState, settings.QuotaBytes, settings.MaxRequestBytes, settings.MinLeaseTtlSeconds, clock)
             {
                 EventQuotaBytes = settings.EventQuotaBytes,
+                KeyMemoryBytes = settings.KeyMemoryBytes,
+                Leases = new LeaseLimit(new SharedLimit(settings.MaxLeases)),
             },
             Tokens = new SimpleTokens(settings.Auth.TokenLife),
             Lessor = new SynchronizedLessor(clock, settings.Lessor),

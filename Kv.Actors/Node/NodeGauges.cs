@@ -35,6 +35,8 @@ internal static class NodeGauges
         metrics.LostValues.From(() => segments.Lost?.Count ?? 0);
         metrics.QuotaBytes.Set(node.Settings.QuotaBytes);
         metrics.EventQuotaBytes.Set(node.Settings.EventQuotaBytes);
+        metrics.KeyMemoryLimitBytes.Set(node.Settings.KeyMemoryBytes);
+        metrics.KeyMemoryBytes.From(() => published.Current.Kv.Stats.KeyMemoryBytes);
         metrics.EventBytes.From(() => published.Current.Kv.Stats.EventBytes);
         metrics.CurrentRevision.From(() => published.Current.Kv.CurrentRevision);
         metrics.CompactRevision.From(() => published.Current.Kv.CompactRevision);

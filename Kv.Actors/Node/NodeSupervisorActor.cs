@@ -119,6 +119,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         var limits = new StoreLimits(settings.CompactionBatch, settings.CompactionPause, settings.SlowApply, settings.ApplyTurn)
         {
             PublishesEachWrite = setup.Member.Checkpoints.Segments.Lost is { IsSalvage: true },
+            KeyMemoryBytes = settings.KeyMemoryBytes,
         };
         var storeSetup = new StoreActorSetup(setup.Member, setup.Shared, limits)
         {

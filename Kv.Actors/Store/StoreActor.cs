@@ -332,6 +332,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         _alarmMetrics.Show(root.Alarms);
         var fresh = _machine.Store.TakeChanges();
         _watchHub.Published(root, fresh);
+        CheckKeyMemory(root, fresh);
         return fresh.Count;
     }
 

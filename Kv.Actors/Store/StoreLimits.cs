@@ -9,4 +9,7 @@ internal sealed record StoreLimits(int CompactStepRecords, TimeSpan CompactPause
 {
     /// <summary>Whether each write is published by itself. A salvage needs that, because the next write may need a lost value and stop the node.</summary>
     public bool PublishesEachWrite { get; init; }
+
+    /// <summary>The memory of keys at which the NOSPACE alarm is raised.</summary>
+    public long KeyMemoryBytes { get; init; } = long.MaxValue;
 }

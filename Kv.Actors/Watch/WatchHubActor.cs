@@ -44,7 +44,7 @@ internal sealed class WatchHubActor : HandlerActor
         ArgumentNullException.ThrowIfNull(first);
         _access = first.Auth;
         _limits = limits;
-        _keys = new WatchKeyMemory(limits.LongKeyBytes);
+        _keys = new WatchKeyMemory(limits.LongKeyBytes, limits.MaxWatchers);
         _published = published;
         _metrics = metrics;
         _executor = executor;

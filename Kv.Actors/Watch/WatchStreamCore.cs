@@ -26,6 +26,9 @@ public sealed class WatchStreamCore
     /// <summary>The reason for refusing a watcher when the memory for long keys is used up.</summary>
     public const string LongKeysReason = "rpc error: code = ResourceExhausted desc = etcdserver: too many watches of long keys";
 
+    /// <summary>The reason for refusing a watcher when the member has too many.</summary>
+    internal const string TooManyReason = "rpc error: code = ResourceExhausted desc = kvactors: too many watchers (kv.limits.max-watchers)";
+
     /// <summary>The reason for ending a watcher whose next event needs a lost value. Other requests get the same text.</summary>
     internal const string LostValueReason = "kvactors: the value of an old revision is damaged on this member's disk";
 
@@ -97,6 +100,12 @@ public sealed class WatchStreamCore
         if (id != 0 && _watchers.ContainsKey(id))
         {
             Refuse(DuplicateIdReason, current);
+            return;
+        }
+
+        if (!_keys.Admits(_watchers.Count))
+        {
+            Refuse(TooManyReason, current);
             return;
         }
 

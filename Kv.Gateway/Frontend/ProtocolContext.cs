@@ -1,4 +1,6 @@
+using System.Net;
 using Kv.Actors.Metrics;
+using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Gateway.Audit;
 using Kv.Gateway.Auth;
@@ -6,6 +8,7 @@ using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
+using Kv.Gateway.Logging;
 
 namespace Kv.Gateway;
 
@@ -16,6 +19,7 @@ internal sealed class ProtocolContext : IDisposable
     private readonly Lazy<PasswordHasher> _passwords;
     private readonly Lazy<MemberInsight> _insight;
     private readonly AuditLog? _auditLog;
+    private readonly LogRateLimiter _evictionLines = new(TimeProvider.System, burst: 1, TimeSpan.FromMinutes(1));
 
     /// <exception cref="IOException">The audit log cannot be opened.</exception>
     public ProtocolContext(KvServerOptions options, Func<KvNode> node, NodeMetrics metrics, ILoggerFactory logs, ILogger log, CancellationToken stopping)
@@ -25,7 +29,7 @@ internal sealed class ProtocolContext : IDisposable
         _passwords = new(() => new PasswordHasher(node().Settings.Auth.BcryptCost));
         _insight = new(() => new MemberInsight(node()));
         Access = new HttpAccess(options.Cors, options.HostWhitelist);
-        Memory = new ResponseMemory(() => node().Settings.MaxResponseBytes);
+        Memory = new ResponseMemory(() => node().Settings.MaxResponseBytes) { Excess = MemoryBudget.OfProcess.ResponseExcessBytes, Evicted = LogEviction };
         Samples = options.EnableUi ? new CallSamples(client => Authorizer.FindUser(client), Clock) : null;
         if (options.Audit is { } audit)
         {
@@ -91,5 +95,13 @@ internal sealed class ProtocolContext : IDisposable
         }
 
         _auditLog?.Dispose();
+    }
+
+    private void LogEviction(EndPoint? client)
+    {
+        if (_evictionLines.TryTake(out var unlogged))
+        {
+            Log.ClientEvicted($"{client}", unlogged + 1);
+        }
     }
 }

@@ -262,6 +262,16 @@ public static partial class Log
     public static void ClientRejected(this ILogger log, string remote, string error, string serverName, X509Certificate2? certificate, long unlogged) =>
         Write(log, LogLevel.Warning, 80, "rejected connection on client endpoint", Rejection(remote, error, serverName, certificate, unlogged));
 
+    /// <summary>Warns that client connections are refused at their limit.</summary>
+    internal static void TooManyConnections(this ILogger log, string remote, long limit, long count) => Write(log, LogLevel.Warning, 86,
+        "turning clients away: too many connections (kv.limits.max-connections)",
+        [("remote-addr", remote), ("limit", limit), ("turned-away-since-last-line", count)]);
+
+    /// <summary>Warns that a client is disconnected to free its memory.</summary>
+    internal static void ClientEvicted(this ILogger log, string remote, long count) => Write(log, LogLevel.Warning, 87,
+        "disconnecting a client: unread responses and large requests have used up their memory (kv.limits.response-bytes)",
+        [("remote-addr", remote), ("disconnected-since-last-line", count)]);
+
     /// <summary>Warns that client connections are refused because too few file handles are left.</summary>
     public static void ClientsTurnedAway(this ILogger log, long limit, long reserved, long count) => Write(log, LogLevel.Warning, 82,
         "turning clients away: almost all file handles are in use; raise the limit (ulimit -n, or LimitNOFILE= of a systemd unit)",

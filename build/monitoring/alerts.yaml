@@ -83,6 +83,13 @@ groups:
         annotations:
           summary: "Persistent actors use {{ $value | humanizePercentage }} of their quota on {{ $labels.instance }}"
           description: "At 100 % their new events are rejected; other clients are not affected. See \"Limits\" in docs/guides/persistence.md."
+      - alert: KvKeyMemoryNearlyFull
+        expr: kvactors_key_memory_bytes / kvactors_key_memory_limit_bytes > 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Keys use {{ $value | humanizePercentage }} of their memory on {{ $labels.instance }}"
+          description: "At 100 % the cluster rejects writes. See \"When the keys do not fit\" in docs/operating/memory.md."
       - alert: KvAlarm
         expr: etcd_debugging_server_alarms == 1
         labels: { severity: critical }

@@ -122,6 +122,10 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_events_quota_bytes</c>: Quota of the events and snapshots of persistent actors.</summary>
     public Gauge EventQuotaBytes { get; }
 
+    internal Gauge KeyMemoryBytes { get; }
+
+    internal Gauge KeyMemoryLimitBytes { get; }
+
     // Disk
     /// <summary><c>etcd_disk_wal_fsync_duration_seconds</c>: The latency distributions of fsync called by WAL.</summary>
     public Histogram WalFsyncDuration { get; }
@@ -363,6 +367,8 @@ public sealed class NodeMetrics
         LostValues = registry.Gauge("kvactors_values_lost", "Damaged values of superseded revisions that have no other copy and are not compacted yet.");
 
         EventBytes = registry.Gauge("kvactors_events_bytes", "Size of the events and snapshots of persistent actors, in bytes.");
+        KeyMemoryBytes = registry.Gauge("kvactors_key_memory_bytes", "Estimated memory of the keys and their versions, in bytes.");
+        KeyMemoryLimitBytes = registry.Gauge("kvactors_key_memory_limit_bytes", "Memory of the keys that raises the NOSPACE alarm, in bytes.");
         EventQuotaBytes = registry.Gauge("kvactors_events_quota_bytes", "Quota of the events and snapshots of persistent actors, in bytes.");
 
         // Disk

@@ -254,4 +254,10 @@ public enum KvError
 
     /// <summary>A tenant's write would scan more keys than it may.</summary>
     TenantScanTooLarge,
+
+    /// <summary>The member has no memory for another lease of this client.</summary>
+    TooManyLeases,
+
+    /// <summary>The member has no memory for another streaming call of this connection.</summary>
+    TooManyStreams,
 }

@@ -13,7 +13,6 @@ namespace Kv.Actors.Bootstrap;
 /// <summary>The first checkpoint of an initial member whose keys come from an etcd database or a backup.</summary>
 internal sealed class InitialCheckpoint
 {
-    private const long MaxBytesInMemory = 128 << 20;
     private readonly RaftEvent.Checkpoint _raft;
     private readonly RebuiltState? _rebuilt;
 
@@ -78,7 +77,8 @@ internal sealed class InitialCheckpoint
     }
 
     /// <summary>Lets the values of a large database stay in its file until <see cref="Save"/> copies them, so that they need not fit into memory.</summary>
-    public static ValuesInFile? LeaveLargeValuesIn(IDisk disk, string path, long bytes) => new ValuePlacement(disk, MaxBytesInMemory).Open(path, bytes);
+    public static ValuesInFile? LeaveLargeValuesIn(IDisk disk, string path, long bytes) =>
+        new ValuePlacement(disk, MemoryBudget.OfProcess.ValueBytes).Open(path, bytes);
 
     /// <summary>Writes the checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock)

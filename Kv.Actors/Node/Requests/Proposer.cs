@@ -26,6 +26,11 @@ internal sealed class Proposer(
     /// <summary>Quota of persisted events, in bytes.</summary>
     public long EventQuotaBytes { get; init; } = long.MaxValue / 2;
 
+    /// <summary>The memory of keys at which puts are refused.</summary>
+    public long KeyMemoryBytes { get; init; } = long.MaxValue;
+
+    public LeaseLimit Leases { get; init; } = new(new SharedLimit(int.MaxValue));
+
     /// <summary>Number of proposals that wait for an answer.</summary>
     public long Waiting => waiting.Count;
 
@@ -51,7 +56,9 @@ internal sealed class Proposer(
     {
         ArgumentNullException.ThrowIfNull(caller);
         var header = new RequestHeader { User = caller.User, AuthRevision = caller.Revision, ClientUser = caller.Origin?.User ?? "" };
-        var answer = AdmitAsync<TResponse>(request, header, turn);
+        var answer = request.LeaseGrant is null || caller.Origin is { IsExempt: true }
+            ? AdmitAsync<TResponse>(request, header, turn)
+            : GrantAsync<TResponse>(request, header, turn, client: $"{caller.Origin?.Address} {caller.Origin?.User ?? caller.User}");
         if (answer.IsCompleted)
         {
             turn?.Dispose();                                   // a refused request has no proposal that would end it
@@ -65,6 +72,21 @@ internal sealed class Proposer(
     /// <param name="user">The client's user, for log lines and as the owner of a lease.</param>
     public Task<Outcome<TResponse>> ProposeWithoutPermissionsAsync<TResponse>(InternalRaftRequest request, string user = "")
         where TResponse : class => AdmitAsync<TResponse>(request, new RequestHeader { Internal = true, ClientUser = user }, turn: null);
+
+    private Task<Outcome<TResponse>> GrantAsync<TResponse>(InternalRaftRequest request, RequestHeader header, Turn? turn, string client)
+        where TResponse : class
+    {
+        var leases = published.Current.Kv.Stats.Leases;
+        if (!Leases.Admits(client, leases))
+        {
+            return Refused<TResponse>(KvError.TooManyLeases);
+        }
+
+        var lease = new LeaseId(request.LeaseGrant.ID);
+        var answer = AdmitAsync<TResponse>(request, header, turn);
+        Leases.Add(client, leases, () => answer.IsCompleted && !(answer.Result.Ok && published.Current.LeaseKeys.Contains(lease)));
+        return answer;
+    }
 
     private Task<Outcome<TResponse>> AdmitAsync<TResponse>(InternalRaftRequest request, RequestHeader header, Turn? turn)
         where TResponse : class
@@ -88,7 +110,8 @@ internal sealed class Proposer(
         var root = published.Current;
         var refusal = WriteAdmission.Check(request, root.Takeover, root.Alarms);
         var cost = WriteCost.Of(request);
-        if (refusal == KvError.None && WriteAdmission.IsOverQuota(cost, root.Kv.Stats, quotaBytes))
+        var lacksMemory = cost != default && root.Kv.Stats.KeyMemoryBytes >= KeyMemoryBytes;
+        if (refusal == KvError.None && (lacksMemory || WriteAdmission.IsOverQuota(cost, root.Kv.Stats, quotaBytes)))
         {
             turn?.Dispose();
             return NoSpaceAsync<TResponse>();

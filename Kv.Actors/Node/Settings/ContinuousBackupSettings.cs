@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Kv.Actors.Model;
 using static Kv.Actors.Settings.SettingReader;
 
 namespace Kv.Actors.Settings;
@@ -47,7 +48,7 @@ internal sealed record ContinuousBackupSettings
             BaseInterval = retention > TimeSpan.Zero
                 ? TimeSpan.FromTicks(Math.Clamp(retention.Ticks / 4, TimeSpan.TicksPerSecond, baseInterval.Ticks))
                 : baseInterval,
-            BufferBytes = Bytes(config, "kv.backup.continuous.buffer-bytes", 1 << 20),
+            BufferBytes = BytesOrAuto(config, "kv.backup.continuous.buffer-bytes", 1 << 20, MemoryBudget.OfProcess.BacklogBytes),
             VerifyInterval = Time(config, "kv.backup.continuous.verify-interval", TimeSpan.FromSeconds(1)),
             VerifyBytesPerSecond = Bytes(config, "kv.backup.continuous.verify-bytes-per-second", 64 << 10),
         };

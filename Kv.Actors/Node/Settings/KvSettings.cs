@@ -150,6 +150,18 @@ public sealed record KvSettings
     /// <summary>Memory in bytes that responses may occupy while slow clients read them.</summary>
     public required long MaxResponseBytes { get; init; }
 
+    /// <summary>The memory of keys and their versions that raises the NOSPACE alarm.</summary>
+    internal long KeyMemoryBytes { get; init; } = long.MaxValue;
+
+    /// <summary>Limit of the clients' connections, over all protocols.</summary>
+    internal int MaxConnections { get; init; } = int.MaxValue;
+
+    /// <summary>Limit of the open streaming calls and of the calls that wait for a lock.</summary>
+    internal int MaxStreams { get; init; } = int.MaxValue;
+
+    /// <summary>The number of leases at which this member proposes no more.</summary>
+    internal int MaxLeases { get; init; } = int.MaxValue;
+
     /// <summary>Operations in one level of a transaction.</summary>
     public required int MaxTxnOps { get; init; }
 
@@ -267,6 +279,7 @@ public sealed record KvSettings
         var walDir = config.GetString("kv.wal-dir");
         var quota = Number(config, "kv.store.quota-bytes");
         var mode = OneOf(config, "kv.compaction.auto-mode", "periodic", "revision");
+        var memory = MemoryBudget.OfProcess;
         CheckTimes(config);
         var advertised = Strings(config, "kv.peer.advertise-urls");
         var initial = InitialCluster.Parse(Strings(config, "kv.cluster.initial-members"));
@@ -292,7 +305,7 @@ public sealed record KvSettings
             MaxUnsyncedBytes = Bytes(config, "kv.raft.max-unsynced-bytes", 0),
             MaxReadRounds = AtLeast(config, "kv.raft.max-read-rounds", 1),
             SlowLeaderTimeout = NotNegative(config, "kv.raft.slow-leader-timeout"),
-            SnapshotLogRetentionBytes = Bytes(config, "kv.raft.snapshot-log-retention-bytes", 1),
+            SnapshotLogRetentionBytes = BytesOrAuto(config, "kv.raft.snapshot-log-retention-bytes", 1, memory.BacklogBytes),
             ClusterToken = config.GetString("kv.cluster.initial-token"),
             HeartbeatInterval = Positive(config, "kv.raft.heartbeat-interval"),
             ElectionTimeout = Positive(config, "kv.raft.election-timeout"),
@@ -304,12 +317,12 @@ public sealed record KvSettings
             ForceNewCluster = Switch(config, "kv.cluster.force-new-cluster"),
             InitialElectionTickAdvance = Switch(config, "kv.raft.initial-election-tick-advance"),
             Checkpoints = new CheckpointPolicy(
-                Bytes(config, "kv.raft.checkpoint-min-log-bytes", 1),
+                BytesOrAuto(config, "kv.raft.checkpoint-min-log-bytes", 1, memory.LogBytes),
                 Share(config, "kv.raft.checkpoint-log-to-state"),
                 CheckpointEntries(config)),
             QuotaBytes = quota == 0 ? Limits.DefaultQuotaBytes : quota,
             EventQuotaBytes = Bytes(config, "kv.events.quota-bytes", 0),
-            ValueMemoryBytes = Bytes(config, "kv.store.value-memory-bytes", 0),
+            ValueMemoryBytes = BytesOrAuto(config, "kv.store.value-memory-bytes", 0, memory.ValueBytes),
             StoreFiles = new StoreFileLimits
             {
                 SegmentBytes = Math.Min(Bytes(config, "kv.store.segment-bytes", 1), 1 << 30),
@@ -318,17 +331,21 @@ public sealed record KvSettings
                 ScrubInterval = Positive(config, "kv.store.scrub-interval"),
             },
             MaxRequestBytes = AtLeast(config, "kv.limits.max-request-bytes", 1, 1 << 30),
-            MaxResponseBytes = Bytes(config, "kv.limits.response-bytes", 0) is > 0 and var bytes ? bytes : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8,
+            MaxResponseBytes = Bytes(config, "kv.limits.response-bytes", 0) is > 0 and var bytes ? bytes : memory.ResponseBytes,
+            KeyMemoryBytes = BytesOrAuto(config, "kv.store.key-memory-bytes", 1, memory.KeyBytes),
+            MaxConnections = CountOrAuto(config, "kv.limits.max-connections", memory.Connections),
+            MaxStreams = CountOrAuto(config, "kv.limits.max-streams", memory.Streams),
+            MaxLeases = CountOrAuto(config, "kv.limits.max-leases", memory.Leases),
             MaxTxnOps = AtLeast(config, "kv.limits.max-txn-ops", 1),
             CompactionBatch = AtLeast(config, "kv.compaction.batch-limit", 1),
             CompactionPause = NotNegative(config, "kv.compaction.sleep-interval"),
             SlowApply = NotNegative(config, "kv.log.warning-apply-duration") is var slow && slow > TimeSpan.Zero ? slow : TimeSpan.MaxValue,
             ApplyTurn = NotNegative(config, "kv.store.apply-turn"),
-            MaxWaitingProposals = AtLeast(config, "kv.raft.max-waiting-proposals", 1),
+            MaxWaitingProposals = CountOrAuto(config, "kv.raft.max-waiting-proposals", memory.WaitingWrites),
             RollbackMarkInterval = Positive(config, "kv.raft.rollback-mark-interval"),
             DataDirWait = NotNegative(config, "kv.data-dir-wait"),
             CatchUpEntries = AtLeast(config, "kv.raft.catch-up-entries", 1),
-            CatchUpBytes = Bytes(config, "kv.raft.catch-up-bytes", 1),
+            CatchUpBytes = BytesOrAuto(config, "kv.raft.catch-up-bytes", 1, memory.LogBytes),
             Corruption = new CorruptionChecks
             {
                 AtStart = Switch(config, "kv.corruption.initial-check"),
@@ -350,7 +367,7 @@ public sealed record KvSettings
             Tenants = new TenantLimits(
                 AtLeast(config, "kv.tenants.busy-percent", 1, 100) / 100.0,
                 Positive(config, "kv.tenants.max-wait"),
-                AtLeast(config, "kv.tenants.max-waiting", 1),
+                CountOrAuto(config, "kv.tenants.max-waiting", Math.Min(memory.WaitingWrites / 2, 20_000)),
                 AtLeast(config, "kv.tenants.max-scan-keys", 1),
                 Time(config, "kv.tenants.max-claim", TimeSpan.FromSeconds(1))),
             Consul = new ConsulSettings
@@ -397,8 +414,9 @@ public sealed record KvSettings
             Watch = new WatchLimits
             {
                 QueueResponses = AtLeast(config, "kv.watch.queue-responses", 1),
-                QueueBytes = Bytes(config, "kv.watch.queue-bytes", 1024),
-                LongKeyBytes = Bytes(config, "kv.watch.long-key-bytes", 0),
+                QueueBytes = BytesOrAuto(config, "kv.watch.queue-bytes", 1024, memory.ClientQueueBytes),
+                LongKeyBytes = BytesOrAuto(config, "kv.watch.long-key-bytes", 0, memory.LongWatchKeyBytes),
+                MaxWatchers = CountOrAuto(config, "kv.limits.max-watchers", memory.Watchers),
                 CatchUpRevisions = AtLeast(config, "kv.watch.catch-up-revisions", 1),
                 CatchUpScan = AtLeast(config, "kv.watch.catch-up-scan", 1),
                 ProgressNotifyInterval = Positive(config, "kv.watch.progress-notify-interval"),

@@ -51,6 +51,12 @@ public static class SettingReader
         return value >= least ? value : throw Refuse(key, value, $"at least {least}");
     }
 
+    /// <summary>Reads a size in bytes, or <c>auto</c>.</summary>
+    internal static long BytesOrAuto(Config config, string key, long least, long auto) => IsAuto(config, key) ? auto : Bytes(config, key, least);
+
+    /// <summary>Reads a number from 1, or <c>auto</c>.</summary>
+    internal static int CountOrAuto(Config config, string key, int auto) => IsAuto(config, key) ? auto : AtLeast(config, key, 1);
+
     /// <summary>Reads a size in bytes that is no smaller than that of another key.</summary>
     public static long AtLeast(Config config, string key, string leastKey)
     {
@@ -91,6 +97,8 @@ public static class SettingReader
         var value = Read(config, key, static (config, key) => config.GetTimeSpan(key), what);
         return value >= TimeSpan.Zero && value <= most ? value : throw Refuse(key, config.GetString(key), what);
     }
+
+    private static bool IsAuto(Config config, string key) => config.GetString(key) == "auto";
 
     private static TimeSpan Time(Config config, string key) => Read(config, key, static (config, key) => config.GetTimeSpan(key), "a time, such as 10s");
 

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Kv.Actors.Model;
 using static Kv.Actors.Settings.SettingReader;
 
 namespace Kv.Actors.Settings;
@@ -54,7 +55,7 @@ internal sealed record ZooKeeperSettings
             MaxSessionTimeout = AtMost(config, "kv.zookeeper.max-session-timeout", TimeSpan.FromDays(7)),
             MaxRequestBytes = (int)Math.Min(Bytes(config, "kv.zookeeper.max-request-bytes", 1024), 1 << 30),
             MaxConnectionsPerAddress = AtLeast(config, "kv.zookeeper.max-connections-per-address", 0),
-            MaxWatchBytes = Bytes(config, "kv.zookeeper.max-watch-bytes", 0),
+            MaxWatchBytes = BytesOrAuto(config, "kv.zookeeper.max-watch-bytes", 0, MemoryBudget.OfProcess.TreeWatchBytes),
             MaxHistoryBytes = Bytes(config, "kv.zookeeper.max-history-bytes", 0),
             SweepInterval = Time(config, "kv.zookeeper.sweep-interval", TimeSpan.FromMilliseconds(100)),
             SuperDigest = config.GetString("kv.zookeeper.super-digest") is var digest && (digest.Length == 0 || IsDigest(digest))

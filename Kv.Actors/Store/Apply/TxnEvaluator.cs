@@ -70,7 +70,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
             return KvError.ValueLost;
         }
 
-        return _answerBytes <= Limits.MaxTxnAnswerBytes ? response : KvError.AnswerTooLarge;
+        return _answerBytes <= MemoryBudget.OfProcess.TxnAnswerBytes ? response : KvError.AnswerTooLarge;
     }
 
     private void Decide(TxnRequest request)
@@ -242,7 +242,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
             _answerBytes += kv.Key.Length + (keysOnly ? 0 : kv.ValueLength);
         }
 
-        return _answerBytes <= Limits.MaxTxnAnswerBytes;
+        return _answerBytes <= MemoryBudget.OfProcess.TxnAnswerBytes;
     }
 
     private static T Required<T>(T? writer)

@@ -32,6 +32,9 @@ public readonly record struct MvccStats(long Keys, long Records, long RecordByte
     /// <summary>The number of leases, which count in all sizes except <see cref="RecordBytes"/>.</summary>
     internal long Leases { get; init; }
 
+    /// <summary>The sum of <see cref="KeyMemory.Of"/> over all records.</summary>
+    internal long KeyMemoryBytes { get; init; }
+
     /// <summary>Returns the <see cref="RecordBytes"/> that fit into a size.</summary>
     internal static long RecordBytesWithin(long sizeBytes) => Math.Max(0, sizeBytes - ((EmptyPages + MaxFreePages) * PageBytes)) / 17 * 16;
 

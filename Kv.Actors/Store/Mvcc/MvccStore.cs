@@ -20,6 +20,7 @@ public sealed partial class MvccStore
     private long _records;
     private long _recordBytes;
     private long _eventBytes;
+    private long _keyMemoryBytes;
     private bool _changed;
     private bool _isPartial;
     private volatile MvccRoot _root;
@@ -45,7 +46,7 @@ public sealed partial class MvccStore
     public Revision LastRecord => _history.Last;
 
     /// <summary>Counts and sizes, published or not. Writer only.</summary>
-    public MvccStats Stats => new(_tree.Root.Live, _records, _recordBytes) { EventBytes = _eventBytes, Leases = _leases };
+    public MvccStats Stats => new(_tree.Root.Live, _records, _recordBytes) { EventBytes = _eventBytes, Leases = _leases, KeyMemoryBytes = _keyMemoryBytes };
 
     /// <summary>Whether a key exists, published or not. Writer only.</summary>
     internal bool Contains(ReadOnlySpan<byte> key) => _txn.Get(key) is not null;
@@ -125,6 +126,7 @@ public sealed partial class MvccStore
         _jobs.Clear();
         (_removals, _removalCount, _hasNewRemovals) = (new RemovalLog(), 0, false);
         (_records, _recordBytes, _eventBytes, _current) = (0, 0, 0, 0);
+        _keyMemoryBytes = 0;
         ClearAccounts();
         IsRestoring = true;
     }
@@ -297,6 +299,7 @@ public sealed partial class MvccStore
         var bytes = sign * (long)KvWire.BoltBytes(record);
         _records += sign;
         _recordBytes += bytes;
+        _keyMemoryBytes += sign * KeyMemory.Of(record);
         _eventBytes += PersistenceKeys.AccountOf(record.Key) == SpaceAccount.Store ? 0 : bytes;
         _accounts?.Find(record.Key)?.Add(bytes);
     }

@@ -62,7 +62,7 @@ internal static class RangeReader
 
         if (query.Target == RangeTarget.Value)
         {
-            ValueOrder.Sort(kvs.AsSpan(0, length), query.Order == RangeOrder.Descend);
+            ValueOrder.Sort(kvs.AsSpan(0, length), query.Order == RangeOrder.Descend, (int)MemoryBudget.OfProcess.LogBytes);
         }
         else if (query.Target != RangeTarget.Key || query.Order == RangeOrder.Descend)
         {

@@ -193,7 +193,7 @@ public sealed class RequestAuthorizer
     private async Task<TResponse> ProposeWithoutUserAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
         where TResponse : class
     {
-        var outcome = await _node.ProposeAsync<TResponse>(request, WithOrigin(AuthCaller.Anonymous, context)).ConfigureAwait(false);
+        var outcome = await _node.ProposeAsync<TResponse>(request, WithOrigin(AuthCaller.Anonymous, request, context)).ConfigureAwait(false);
         return outcome.Error == KvError.UserEmpty ? await ProposeAsUserAsync<TResponse>(request, context).ConfigureAwait(false) : outcome.OrThrow();
     }
 
@@ -208,7 +208,7 @@ public sealed class RequestAuthorizer
         {
             var root = (await FindRootAsync(context, linearizable: false).ConfigureAwait(false)).OrThrow();
             var caller = FindCaller(context, root.Auth).OrThrow();
-            var outcome = await _node.ProposeAsync<TResponse>(request, WithOrigin(caller, context)).ConfigureAwait(false);
+            var outcome = await _node.ProposeAsync<TResponse>(request, WithOrigin(caller, request, context)).ConfigureAwait(false);
             if (outcome.Error != KvError.AuthOldRevision || caller.Revision <= asked)
             {
                 return outcome.OrThrow();
@@ -218,16 +218,17 @@ public sealed class RequestAuthorizer
         }
     }
 
-    /// <summary>Lets a write that waits for its tenant's turn be dropped when its client has gone.</summary>
-    private AuthCaller WithOrigin(AuthCaller caller, ServerCallContext context)
+    /// <summary>Names the client of a lease, and lets a write that waits for its tenant's turn be dropped when its client has gone.</summary>
+    private AuthCaller WithOrigin(AuthCaller caller, InternalRaftRequest request, ServerCallContext context)
     {
+        var address = request.LeaseGrant is null ? null : context.PeerWithoutPort();
         if (_node.PublishedState.Current.Tenants.IsEmpty)
         {
-            return caller;
+            return address is null ? caller : caller with { Origin = new RequestOrigin(Address: address) };
         }
 
         TenantConnections.Note(_node, caller.User, context.Features());
-        return caller with { Origin = new RequestOrigin(Aborted: context.Aborted) };
+        return caller with { Origin = new RequestOrigin(Aborted: context.Aborted, Address: address) };
     }
 
     private static string? TokenOf(ServerCallContext context)

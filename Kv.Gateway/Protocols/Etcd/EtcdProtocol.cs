@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Kv.Actors.Apply;
+using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Gateway.AspNetCore;
 using Kv.Gateway.Auth;
@@ -39,9 +40,14 @@ internal sealed partial class EtcdProtocol : IProtocol
             (Samples, Watches) = (context.Samples, new OpenWatches());
         }
 
-        var bindings = context.Audit is not { } audit ? Bindings() : Bindings().ToDictionary(
+        var streams = new Lazy<ClientCounts<string>>(() => new(new SharedLimit(Node.Settings.MaxStreams)));
+        var bindings = Bindings().ToDictionary(
             static service => service.Key,
-            service => (Action<ServiceBinderBase>)(binder => service.Value(audit.Value.Over(binder))),
+            service => (Action<ServiceBinderBase>)(binder =>
+            {
+                var audited = context.Audit?.Value.Over(binder) ?? binder;
+                service.Value(new StreamLimitBinder(audited, streams.Value));
+            }),
             StringComparer.Ordinal);
         Server = new GrpcServer(bindings, new GrpcServerSetup(
             maxMessageBytes, CallMonitor.BehindText, clock,

@@ -13,6 +13,7 @@ internal sealed class ResponseSender(ConnectionContext transport, ResponseMemory
     /// <summary>A large reply is written in parts, so that Kestrel does not hold a second copy of it.</summary>
     private const int PartBytes = 64 * 1024;
 
+    private readonly ClientMemory _own = new(memory, TimeProvider.System, transport);
     private volatile bool _isAborted;
 
     /// <inheritdoc/>
@@ -34,7 +35,7 @@ internal sealed class ResponseSender(ConnectionContext transport, ResponseMemory
     public static bool IsDisconnect(Exception failure) => failure is IOException or OperationCanceledException or ObjectDisposedException;
 
     /// <inheritdoc/>
-    public void Hold(long bytes) => memory.Hold(bytes);
+    public void Hold(long bytes) => _own.Hold(bytes);
 
     /// <inheritdoc/>
     public async ValueTask SendAsync(ReadOnlyMemory<byte> frames)

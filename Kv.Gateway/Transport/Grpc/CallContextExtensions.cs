@@ -31,4 +31,12 @@ internal static class CallContextExtensions
     /// <summary>Returns the features of the client's connection; null if they are not known.</summary>
     public static IFeatureCollection? Features(this ServerCallContext context) =>
         context is GrpcCall call ? call.Features : context.UserState.TryGetValue(_connection, out var features) ? (IFeatureCollection)features : null;
+
+    /// <summary>Returns the client's machine, such as <c>ipv4:10.0.0.1</c>.</summary>
+    public static string PeerWithoutPort(this ServerCallContext context)
+    {
+        var peer = context.Peer;
+        var colon = peer.LastIndexOf(':');
+        return colon < 0 ? peer : peer[..colon];
+    }
 }

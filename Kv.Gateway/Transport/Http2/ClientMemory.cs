@@ -5,11 +5,17 @@ namespace Kv.Gateway.Http2;
 /// <summary>Accounts for the <see cref="ResponseMemory"/> that one connection holds, and detects clients that do not read their responses.</summary>
 /// <remarks>A feature of the connection, and so of its requests. Thread-safe, except for <see cref="HasStalled"/>, which only one timer may call.</remarks>
 /// <param name="all">The total over all connections.</param>
-internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock)
+/// <param name="connection">Closed if it takes memory beyond <see cref="ResponseMemory.Excess"/>.</param>
+internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, ConnectionContext? connection = null)
 {
     /// <summary>Within <see cref="ResponseMemory.MaxStall"/>, a client must read at least the bytes it holds divided by this number.</summary>
     private const int LeastPart = 8;
 
+    /// <summary>The bytes that a connection may hold even beyond <see cref="ResponseMemory.Excess"/>.</summary>
+    private const int LeastShare = 32 * 1024;
+
+    private bool _isEvicted;
+    private long _takenAtCheck = -1;                           // _taken at the previous check, if memory was very short then
     private long _held;
     private long _heads;                                       // part of _held that the client cannot reduce by reading
     private long _taken;                                       // bytes of delayed responses that were read, and of requests that ended
@@ -33,8 +39,12 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock)
     /// <summary>Accounts for memory that responses hold; a negative number releases it.</summary>
     public void Hold(long bytes)
     {
-        Interlocked.Add(ref _held, bytes);
+        var held = Interlocked.Add(ref _held, bytes);
         all.Hold(bytes);
+        if (bytes > 0 && held > LeastShare && all.AboveLimit - held >= all.Excess)
+        {
+            Evict();
+        }
     }
 
     /// <summary>
@@ -66,6 +76,13 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock)
     public bool HasStalled()
     {
         var (held, taken) = (Volatile.Read(ref _held) - Volatile.Read(ref _heads), Volatile.Read(ref _taken));
+        var isVeryShort = held > LeastShare && all.AboveLimit - held >= all.Excess / 2;
+        if (isVeryShort && taken == _takenAtCheck)
+        {
+            Evict();
+        }
+
+        _takenAtCheck = isVeryShort ? taken : -1;
         if (held <= ResponseMemory.Share)
         {
             _progressed = null;
@@ -79,5 +96,18 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock)
         }
 
         return all.IsFull && clock.GetElapsedTime(progressed) > ResponseMemory.MaxStall;
+    }
+
+    private void Evict()
+    {
+        if (connection is null || Interlocked.Exchange(ref _isEvicted, true))
+        {
+            return;
+        }
+
+        all.Evicted?.Invoke(connection.RemoteEndPoint);
+
+        // The caller may hold the connection's lock, and Kestrel may run the pending read's continuation inside Abort.
+        ThreadPool.UnsafeQueueUserWorkItem(static evicted => evicted.Abort(), connection, preferLocal: true);
     }
 }

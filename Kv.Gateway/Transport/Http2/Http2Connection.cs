@@ -47,7 +47,7 @@ internal sealed partial class Http2Connection
     {
         (_connection, _application, _limits, _clock) = (connection, application, limits, clock);
         _input = connection.Transport.Input;
-        Memory = new ClientMemory(limits.Memory, clock);
+        Memory = new ClientMemory(limits.Memory, clock, connection);
         connection.Features.Set(Memory);
         Output = new Http2Output(connection.Transport.Output, Memory, limits.TryQueueHere);
         _block = new HeaderBlockReader(Memory, application.KnownFields);

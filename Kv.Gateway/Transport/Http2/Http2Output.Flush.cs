@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Gateway.Http2;
@@ -83,7 +84,8 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
         {
             while (TakeOutput())
             {
-                var flushed = await output.FlushAsync().ConfigureAwait(false);
+                var flushing = output.FlushAsync();
+                var flushed = flushing.IsCompleted ? flushing.Result : await WaitForSocketAsync(flushing).ConfigureAwait(false);
                 if (flushed.IsCompleted)
                 {
                     Disconnect();
@@ -101,6 +103,20 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
             Disconnect();                                      // the reader notices too, and ends the connection
             TakeOutput();
             CompleteDrained();
+        }
+    }
+
+    /// <summary>Counts the buffers of a full socket while it blocks.</summary>
+    private async ValueTask<FlushResult> WaitForSocketAsync(ValueTask<FlushResult> flushing)
+    {
+        memory.Hold(TurnBytes);
+        try
+        {
+            return await flushing.ConfigureAwait(false);
+        }
+        finally
+        {
+            memory.Hold(-TurnBytes);
         }
     }
 

@@ -1,9 +1,13 @@
+using System.Net;
+
 namespace Kv.Gateway.Http2;
 
 /// <summary>Accounts for the memory of unread responses, and of large requests until their calls end, against one limit for the process.</summary>
 /// <remarks>
 /// When the limit is reached, a client that holds much memory must wait for further responses, and is refused after <see cref="WaitTimeout"/>. A client that
 /// reads almost nothing for <see cref="MaxStall"/> is disconnected. Clients that read their responses are not affected. Thread-safe.
+/// <para>Every connection may hold its <see cref="Share"/> and one more response, so many connections together can exceed the limit. <see cref="Excess"/>
+/// bounds that.</para>
 /// </remarks>
 /// <param name="limit">Returns the limit in bytes.</param>
 internal sealed class ResponseMemory(Func<long> limit)
@@ -28,6 +32,15 @@ internal sealed class ResponseMemory(Func<long> limit)
 
     /// <summary>Whether the limit is reached.</summary>
     public bool IsFull => Held >= limit();
+
+    /// <summary>The bytes above the limit at which a connection that takes more is closed. From half of it on, stalls are tolerated only briefly.</summary>
+    public long Excess { get; init; } = long.MaxValue;
+
+    /// <summary>Called with the address of each client that is disconnected at <see cref="Excess"/>.</summary>
+    public Action<EndPoint?>? Evicted { get; init; }
+
+    /// <summary>The bytes held above the limit; negative below it.</summary>
+    public long AboveLimit => Held - limit();
 
     /// <summary>Waits until a client is no longer behind, for at most <see cref="WaitTimeout"/>.</summary>
     /// <returns>False if the wait timed out.</returns>

@@ -13,7 +13,7 @@ namespace Kv.Gateway.Kestrel;
 /// <param name="memory">Counts the responses that clients have not read.</param>
 /// <param name="serveHttp2">Middleware for the connections that speak HTTP/2.</param>
 internal sealed class ListenerBinder(
-    KestrelServerOptions kestrel, ClientTls? tls, ResponseMemory memory, Func<ConnectionDelegate, ConnectionDelegate> serveHttp2)
+    KestrelServerOptions kestrel, ClientTls? tls, ResponseMemory memory, ConnectionLimit connections, Func<ConnectionDelegate, ConnectionDelegate> serveHttp2)
 {
     /// <summary>Adds one socket for each address. Two URLs that differ only in their scheme share a socket.</summary>
     public void Add(Listener listener)
@@ -49,6 +49,7 @@ internal sealed class ListenerBinder(
     {
         var (role, isTls, clock) = (listener.Role, urls.Any(static url => url.IsTls), TimeProvider.System);
         listen.Protocols = HttpProtocols.Http1AndHttp2;        // ProtocolSniffer chooses
+        listen.Use(next => connections.Use(next, role));
         if (role != ListenerRole.All)
         {
             listen.Use(next => ListenerRoleMiddleware.Tag(next, listener));

@@ -84,6 +84,19 @@ public sealed class WatchRulesTests
         Assert.Equal(["2 @2 2:a=1", "1 @3 3:b=1"], stream.Write("a=1").Write("b=1").ReadAll().Text());
     }
 
+    [Fact]
+    public void Watchers_are_limited_for_all_streams_until_they_end_and_each_stream_gets_its_first()
+    {
+        var memory = new WatchKeyMemory(0, maxWatchers: 2);
+        var (one, other) = (new WatchStreamCore(new WatchLimits(), memory), new WatchStreamCore(new WatchLimits(), memory));
+        Array.ForEach([one, one, one, other, other], static stream => stream.Create(Spec("a"), 1));
+        Assert.Equal((2, 1), (one.WatcherCount, other.WatcherCount));
+
+        one.Close();
+        other.Create(Spec("a"), 1);
+        Assert.Equal(2, other.WatcherCount);
+    }
+
     /// <summary>A request may have a key and a range end of 2 MB, and the client may keep the watcher indefinitely.</summary>
     [Fact]
     public void Long_keys_are_watched_up_to_a_bound_for_all_streams_and_short_keys_always()

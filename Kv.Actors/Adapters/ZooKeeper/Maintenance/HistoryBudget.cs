@@ -9,7 +9,8 @@ namespace Kv.Actors.Adapters.ZooKeeper.Maintenance;
 /// Each compaction hashes the whole store, so the budget is at least an eighth of the store.
 /// </remarks>
 /// <param name="maxBytes">The budget of a small store.</param>
-internal sealed class HistoryBudget(long maxBytes)
+/// <param name="memoryBytes">The budget that even a large store does not exceed, because its versions are in memory.</param>
+internal sealed class HistoryBudget(long maxBytes, long memoryBytes = long.MaxValue)
 {
     /// <summary>The estimated memory of a change without its key and value.</summary>
     private const int ChangeBytes = 100;
@@ -39,7 +40,9 @@ internal sealed class HistoryBudget(long maxBytes)
             _sampledBytes -= _samples.Dequeue().Bytes;
         }
 
-        var (budget, left) = (Math.Max(maxBytes, root.Stats.RecordBytes / StorePart), _sampledBytes + _newerBytes);
+        var wanted = Math.Max(maxBytes, root.Stats.RecordBytes / StorePart);
+        var budget = Math.Min(wanted, memoryBytes);
+        var left = _sampledBytes + _newerBytes;
         if (left <= (isLeader ? budget : budget + (budget / 2)))
         {
             return null;
@@ -69,7 +72,7 @@ internal sealed class HistoryBudget(long maxBytes)
 
             // A deletion counts with the value that its compaction frees, so that deleting nodes makes room under the quota.
             _newerBytes += ChangeBytes + change.Key.Length + ((change.IsTombstone ? root.Previous(change) : change)?.ValueLength ?? 0);
-            if (_newerBytes > maxBytes / SamplesPerBudget)
+            if (_newerBytes > Math.Min(maxBytes, memoryBytes) / SamplesPerBudget)
             {
                 _samples.Enqueue((change.ModRevision, _newerBytes));
                 (_sampledBytes, _newerBytes) = (_sampledBytes + _newerBytes, 0);

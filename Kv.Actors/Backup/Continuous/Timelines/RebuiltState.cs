@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Kv.Actors.Apply;
+using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
@@ -18,7 +19,7 @@ namespace Kv.Actors.ContinuousBackups;
 internal sealed class RebuiltState : IDisposable
 {
     /// <summary>The size of the values that stay in memory. Replayed values are moved to a segment after twice as many bytes.</summary>
-    private const long MemoryBytes = 128 << 20;
+    private static readonly long _memoryBytes = MemoryBudget.OfProcess.ValueBytes;
 
     private readonly ScratchDirectory _scratch;
     private readonly ICheckpointStore _files;
@@ -30,7 +31,7 @@ internal sealed class RebuiltState : IDisposable
     public RebuiltState(ScratchDirectory scratch, BaseContent content, BackupPosition position)
     {
         (_scratch, Position) = (scratch, position);
-        _files = ICheckpointStore.For(scratch, scratch.Path, RaftActor.Id, new StoreFileLimits { MemoryBytes = MemoryBytes });
+        _files = ICheckpointStore.For(scratch, scratch.Path, RaftActor.Id, new StoreFileLimits { MemoryBytes = _memoryBytes });
         using var manifest = content.Open();
         _machine = _files.LoadSegments(manifest, content.Meta, new StateMachine(default, quotaBytes: 0));
     }
@@ -150,7 +151,7 @@ internal sealed class RebuiltState : IDisposable
 
     private void MoveValuesToFiles(long appliedBytes)
     {
-        if ((_unsavedBytes += appliedBytes) < 2 * MemoryBytes)
+        if ((_unsavedBytes += appliedBytes) < 2 * _memoryBytes)
         {
             return;
         }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Kv.Actors.Model;
 using Kv.Persistence.Objects;
 using Kv.Persistence.Threading;
 
@@ -15,7 +16,7 @@ internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKey
     public const string Archived = "it is archived. Restore it to a storage class that can be read, and exclude the backup from the lifecycle rule";
 
     /// <summary>Limits of the objects that are downloaded ahead of their reader.</summary>
-    private const int MaxReads = 16, MaxReadBytes = 48 << 20;
+    private const int MaxReads = 16;
 
     private const int MaxAttempts = 4;
 
@@ -119,7 +120,7 @@ internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKey
         {
             while (true)
             {
-                while (reads.Count < MaxReads && bytes < MaxReadBytes && next.MoveNext())
+                while (reads.Count < MaxReads && bytes < MemoryBudget.OfProcess.LogBytes && next.MoveNext())
                 {
                     var (name, size) = describe(next.Current);
                     reads.Enqueue((next.Current, size, ReadAsync(name, static payload => payload, abandon.Token)));

@@ -44,6 +44,7 @@ internal sealed class ConsulRefusal(int status, string text) : Exception(text)
             or KvError.TimeoutDueToConnectionLost or KvError.DeadlineExceeded
             or KvError.ProposalDropped => Error(NoLeader),
         KvError.RequestTooManyRequests => new ConsulRefusal(StatusCodes.Status429TooManyRequests, TooMany),
+        KvError.TooManyLeases => new ConsulRefusal(StatusCodes.Status429TooManyRequests, ErrorMap.Text(error)),
         KvError.RequestTooLarge => TooLarge(ErrorMap.Text(error)),
         _ => Error(ErrorMap.Text(error)),
     };

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
@@ -53,6 +54,11 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         if (node.LostValues is { } lost)
         {
             response.Errors.Add($"kvactors: {lost}");
+        }
+
+        if (root.Kv.Stats.KeyMemoryBytes >= node.Settings.KeyMemoryBytes)
+        {
+            response.Errors.Add($"kvactors: {KeyMemory.DescribeFull(root.Kv.Stats, node.Settings.KeyMemoryBytes)}");
         }
 
         foreach (var alarm in root.Alarms.All)

@@ -45,6 +45,15 @@ public sealed class HistoryBudgetTests
         Assert.Equal(txn.End(), _budget.Decide(_store.Publish(), isLeader: true));
     }
 
+    [Fact]
+    public void A_member_with_little_memory_compacts_earlier()
+    {
+        Change("zookeeper/node", times: 30);
+
+        Assert.Null(_budget.Decide(_store.Publish(), isLeader: true));
+        Assert.NotNull(new HistoryBudget(100_000, memoryBytes: 20_000).Decide(_store.Publish(), isLeader: true));
+    }
+
     /// <summary>Each change counts about 1,000 bytes.</summary>
     private void Change(string key, int times)
     {

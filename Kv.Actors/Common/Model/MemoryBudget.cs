@@ -1,0 +1,55 @@
+namespace Kv.Actors.Model;
+
+/// <summary>Divides the memory of a process into the default limits of a member. docs/operating/memory.md has the table.</summary>
+/// <remarks>
+/// Keys need twice their share for a while: deleting them adds a tombstone to each, and a leader's snapshot is loaded beside the old state.
+/// Log entries and values are the same bytes in memory, so the buffers that hold the newest entries overlap.
+/// </remarks>
+/// <param name="HeapBytes">The size that the heap may reach.</param>
+internal readonly record struct MemoryBudget(long HeapBytes)
+{
+    private const long KiB = 1 << 10, MiB = 1 << 20;
+
+    /// <summary>.NET allows the heap three quarters of a container's limit, or else the machine's memory.</summary>
+    public static MemoryBudget OfProcess { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+
+    /// <summary>Keys and their versions. The share nears a third on large machines, where the buffers no longer grow.</summary>
+    public long KeyBytes => Math.Max(HeapBytes / 4, (HeapBytes - (192 * MiB)) / 3);
+
+    public long ValueBytes => Part(12, most: 128 * MiB);
+
+    /// <summary>The newest log entries: those since the last checkpoint, those for lagging followers, and those read ahead at a start.</summary>
+    public long LogBytes => ValueBytes / 2;
+
+    /// <summary>Log entries that wait for an upload, or for the end of a snapshot transfer.</summary>
+    public long BacklogBytes => Part(12, most: 256 * MiB);
+
+    public long ResponseBytes => HeapBytes / 8;
+
+    /// <summary>The excess over the limit of responses, which arises because every connection may hold a little.</summary>
+    public long ResponseExcessBytes => HeapBytes / 16;
+
+    /// <summary>The response of one transaction, which is built in one piece and then encoded.</summary>
+    public long TxnAnswerBytes => Part(12, most: Limits.MaxTxnAnswerBytes);
+
+    /// <summary>The unsent events of one watch stream, or the unprocessed input of one connection.</summary>
+    public long ClientQueueBytes => Part(3072, most: MiB);
+
+    public long LongWatchKeyBytes => Part(64, most: 64 * MiB);
+
+    public long TreeWatchBytes => Part(32, most: 256 * MiB);
+
+    public int Connections => OnePer(256 * KiB);
+
+    public int Streams => OnePer(192 * KiB);
+
+    public int Watchers => OnePer(12 * KiB);
+
+    public int Leases => OnePer(8 * KiB);
+
+    public int WaitingWrites => Math.Min(OnePer(32 * KiB), 100_000);
+
+    private long Part(int divisor, long most) => Math.Min(HeapBytes / divisor, most);
+
+    private int OnePer(long bytes) => (int)Math.Clamp(HeapBytes / bytes, 1, int.MaxValue);
+}

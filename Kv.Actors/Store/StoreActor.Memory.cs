@@ -1,0 +1,35 @@
+using Akka.Event;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.State;
+
+namespace Kv.Actors.Replication;
+
+/// <content>Raises the alarm when the keys fill their memory. Each member checks its own limit, whichever member or protocol has proposed the writes.</content>
+internal sealed partial class StoreActor
+{
+    private bool _hasReportedMemory;
+
+    private void CheckKeyMemory(StoreRoot root, IReadOnlyList<KeyVersion> changes)
+    {
+        var limit = _setup.Limits.KeyMemoryBytes;
+        if (root.Kv.Stats.KeyMemoryBytes < limit || !IsNew(root.AppliedIndex))
+        {
+            _hasReportedMemory = false;
+            return;
+        }
+
+        if (!_hasReportedMemory)
+        {
+            _hasReportedMemory = true;
+            _log.Warning("{0}", KeyMemory.DescribeFull(root.Kv.Stats, limit));
+        }
+
+        var isRaised = root.Alarms.Contains(_setup.Member.Status.Self, AlarmType.Nospace);
+        if (!isRaised && changes.Any(static change => !change.IsTombstone))
+        {
+            _setup.RaiseNoSpace();
+        }
+    }
+}

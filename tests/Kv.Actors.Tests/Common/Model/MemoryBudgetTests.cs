@@ -1,0 +1,23 @@
+using Kv.Actors.Model;
+using Xunit;
+
+namespace Kv.Actors.Tests.Model;
+
+public sealed class MemoryBudgetTests
+{
+    [Fact]
+    public void A_heap_of_4_GiB_has_the_largest_buffers()
+    {
+        var budget = new MemoryBudget(4L << 30);
+        long[] bytes = [budget.ValueBytes, budget.LogBytes, budget.BacklogBytes, budget.TxnAnswerBytes, budget.ClientQueueBytes, budget.LongWatchKeyBytes];
+        Assert.Equal([128, 64, 256, 256, 1, 64], bytes.Select(static size => size >> 20));
+    }
+
+    [Fact]
+    public void Two_copies_of_the_keys_fit_beside_the_values_the_backlog_and_the_responses() => Assert.All(Enumerable.Range(1, 2000), static step =>
+    {
+        var budget = new MemoryBudget(step * (32L << 20));
+        var sum = (2 * budget.KeyBytes) + budget.ValueBytes + budget.BacklogBytes + budget.ResponseBytes + budget.ResponseExcessBytes;
+        Assert.InRange(sum, budget.HeapBytes / 2, budget.HeapBytes);
+    });
+}
