@@ -222,8 +222,11 @@ restore.SetAction((parsed, _) => BackupCost(parsed).CompareRestoreAsync(parsed.G
 ContinuousBackupCost BackupCost(ParseResult parsed) =>
     new(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!));
 
-var fill =
-    new Command("fill", "Puts keys into a server that runs already, to look at it by hand afterwards.") { endpoint, processId, folder, keys, valueBytes };
+var scattered = new Option<bool>("--scattered") { Description = "Successive keys are far apart, as those of etcd's benchmark are." };
+var fill = new Command("fill", "Puts keys into a server that runs already, to look at it by hand afterwards.")
+{
+    endpoint, processId, folder, keys, valueBytes, scattered,
+};
 fill.SetAction(async (parsed, _) =>
 {
     if (await ResolveAsync(parsed.GetValue(endpoint)!) is not { } address)
@@ -233,7 +236,9 @@ fill.SetAction(async (parsed, _) =>
     }
 
     var server = new RunningServer(address, parsed.GetValue(processId), parsed.GetValue(folder) is { } path ? Path.GetFullPath(path) : null);
-    Console.WriteLine(await new StoreWorkloads(parsed.GetValue(keys), parsed.GetValue(valueBytes)).LoadAsync(server));
+    var store = new StoreWorkloads(parsed.GetValue(keys), parsed.GetValue(valueBytes), isLikeBenchmark: parsed.GetValue(scattered));
+    Console.WriteLine(await store.LoadAsync(server));
+    Console.WriteLine($"Resident memory: {server.ResidentBytes() / (1 << 20):0} MiB, at the peak {server.PeakResidentBytes() / (1 << 20):0} MiB");
     return 0;
 });
 
@@ -256,6 +261,10 @@ tenants.SetAction((parsed, _) =>
     };
 });
 
+var memory = new Command("memory", "Measures how many keys fit under several memory limits. Needs root.") { gateway, dataRoot };
+memory.SetAction((parsed, _) =>
+    new MemorySizes(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!)).RunAsync());
+
 var workloads = new Command("workloads", "Lists the workloads.");
 workloads.SetAction(_ => Console.WriteLine(list));
 
@@ -275,6 +284,7 @@ return await new RootCommand($"Load generator for anything that speaks the etcd 
     footprint,
     fill,
     tenants,
+    memory,
     workloads,
 }.Parse(args).InvokeAsync();
 

@@ -92,7 +92,7 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
         var outstanding = valueBytes > 64 << 10 ? 20 : isLikeBenchmark ? 500 : 1000;
         var loop = new ClosedLoop(Put, Make, valueBytes + 256);
         var meter = new Meter(server);
-        var (elapsed, latencies) = await loop.RunAsync(connections, outstanding, TimeSpan.FromMinutes(5), (long)keys * versions);
+        var (elapsed, latencies) = await loop.RunAsync(connections, outstanding, TimeSpan.FromMinutes(30), (long)keys * versions);
         loop.ThrowIfFailed(server);
         return meter.Take(latencies.Count, latencies, elapsed);
     }

@@ -82,6 +82,9 @@ public static class Prerequisites
             case ["slow-syncs"]:
                 yield return SlowSyncs.Obstacle();
                 break;
+            case ["memory-limit"]:
+                yield return MemoryLimit.Obstacle();
+                break;
             case ["small-disk"]:
                 yield return SmallDisk.Obstacle();
                 break;

@@ -1,0 +1,188 @@
+using System.Net.Sockets;
+using System.Text;
+using Etcdserverpb;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Interop.Tenants;
+using Kv.Interop.ZooKeeper;
+using Kv.Testing;
+using Kv.Testing.Scheduling;
+using Xunit;
+
+namespace Kv.Interop.SmallMachines;
+
+/// <summary>A client on one machine leaks or stops reading, and a client on another continues. The member has 256 MiB.</summary>
+[Heavy]
+public sealed class LeakingClientTests : IDisposable
+{
+    private const string Leaker = "127.0.0.2";
+    private const int QuotaExceeded = -125;
+
+    private static readonly byte[] _connect = Wire.Frame(0, 0L, 40_000, 0L, new byte[16]);
+    private static readonly byte[] _http2 = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, 4, 0, 0, 0, 0, 0];
+
+    private readonly List<IDisposable> _leaked = [];
+
+    public void Dispose() => _leaked.ForEach(static leaked => leaked.Dispose());
+
+    [InteropFact("memory-limit")]
+    public async Task All_leaks_together_are_refused_beside_a_nearly_full_store()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var other = new StoreClient(member.Server);
+        using var leaker = new StoreClient(member.Server, Leaker);
+        await other.PutAsync(keys: 240_000, valueBytes: 200, perTxn: 100);
+
+        await LeakWatchersAsync(leaker);
+        await LeakTreeWatchesAsync(member);
+        await AssertRefusedAsync("kv.limits.max-leases", Parallel.ForAsync(
+            0, 100_000, new ParallelOptions { MaxDegreeOfParallelism = 100 },
+            async (_, _) => await leaker.Leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 3600 }, cancellationToken: CancellationToken.None)));
+        await AssertRefusedAsync("kv.limits.max-streams", LeakStreamsAsync(leaker));
+        Assert.InRange(await LeakConnectionsAsync(member.ZooKeeperPort, _connect), 500, 600);
+        Assert.Equal(0, await LeakConnectionsAsync(member.Server.Port, _http2));
+        Assert.Equal(0, await LeakConnectionsAsync(member.ConsulPort, Get("/v1/status/leader")));
+        Assert.InRange(await LeakConnectionsAsync(member.MetricsPort, Get("/livez")), 50, 100);
+        await member.Server.LogHasAsync("too many connections (kv.limits.max-connections)");
+
+        await AssertOthersServedAsync(member);
+        Dispose();
+        await Eventually.HoldsAsync(() => TryOpenAsync(member.Server.Port, _http2));
+        await member.KillAndRestartAsync();
+        await AssertOthersServedAsync(member);
+    }
+
+    [InteropFact("memory-limit")]
+    public async Task Many_connections_that_stop_reading_are_closed_on_every_port()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var other = new StoreClient(member.Server);
+        await other.PutAsync(keys: 50_000, valueBytes: 200, perTxn: 100);
+        using var session = await TreeSession.OpenAsync(member.ZooKeeperPort);
+        Assert.Equal([0], await session.CallAsync(TreeSession.Create("/large", 500_000)));
+        using var http = new HttpClient();
+        using var value = new ByteArrayContent(new byte[500_000]);
+        using var stored = await http.PutAsync(new Uri($"http://127.0.0.1:{member.ConsulPort}/v1/kv/large"), value);
+        stored.EnsureSuccessStatusCode();
+
+        var reads = Enumerable.Range(1, 20).SelectMany(static xid => new Request(Opcode.GetData, "/large", false).Frame(xid));
+        var gets = Enumerable.Repeat(Get("/v1/kv/large"), 20).SelectMany(static get => get);
+        (int Port, byte[] Requests, int Connections)[] ports =
+            [(member.Server.Port, ListOverHttp2(), 500), (member.ZooKeeperPort, [.. _connect, .. reads], 250), (member.ConsulPort, [.. gets], 250)];
+        foreach (var (port, requests, connections) in ports)
+        {
+            for (var i = 0; i < connections; i++)
+            {
+                await TryOpenAsync(port, requests);
+            }
+
+            await AssertOthersServedAsync(member);
+            Dispose();
+        }
+
+        await member.Server.LogHasAsync("disconnecting a client");
+    }
+
+    private static byte[] Get(string path) => Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");
+
+    /// <summary>The frames of a call that lists all keys, and never enlarges its window.</summary>
+    private static byte[] ListOverHttp2()
+    {
+        var path = "/etcdserverpb.KV/Range"u8;
+        byte[] headers = [0x83, 0x86, 0x04, (byte)path.Length, .. path, 0x01, 1, (byte)'a', 0x0f, 0x10, 16, .. "application/grpc"u8];
+        var range = new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End }.ToByteArray();
+        byte[] message = [0, 0, 0, 0, (byte)range.Length, .. range];
+        return [.. _http2, 0, 0, (byte)headers.Length, 1, 4, 0, 0, 0, 1, .. headers, 0, 0, (byte)message.Length, 0, 1, 0, 0, 0, 1, .. message];
+    }
+
+    private static async Task AssertRefusedAsync(string setting, Task leaking)
+    {
+        var refused = await Assert.ThrowsAsync<RpcException>(() => leaking);
+        Assert.Contains(setting, refused.Status.Detail, StringComparison.Ordinal);
+        Assert.Equal(StatusCode.ResourceExhausted, refused.StatusCode);
+    }
+
+    private static async Task AssertOthersServedAsync(SmallMember member)
+    {
+        using var client = new StoreClient(member.Server);
+        await client.AssertServedAsync();
+        using var session = await TreeSession.OpenAsync(member.ZooKeeperPort);
+        Assert.Equal([0], await session.CallAsync(new Request(Opcode.Exists, "/", true)));
+        using var http = new HttpClient();
+        Assert.Equal("ok\n", await http.GetStringAsync(new Uri($"http://127.0.0.1:{member.MetricsPort}/readyz")));
+        using var body = new StringContent("""{"TTL": "60s"}""");
+        using var created = await http.PutAsync(new Uri($"http://127.0.0.1:{member.ConsulPort}/v1/session/create"), body);
+        created.EnsureSuccessStatusCode();
+    }
+
+    private async Task LeakWatchersAsync(StoreClient leaker)
+    {
+        const int Batch = 1000;
+        var call = await leaker.WatchAsync();
+        _leaked.Add(call);
+        for (var first = 0; first < 50_000 && !call.ResponseStream.Current.Canceled; first += Batch)
+        {
+            foreach (var number in Enumerable.Range(first, Batch))
+            {
+                await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = StoreClient.Key(number) } });
+            }
+
+            for (var i = 0; i < Batch; i++)
+            {
+                Assert.True(await call.ResponseStream.MoveNext());
+            }
+        }
+
+        Assert.Contains("kv.limits.max-watchers", call.ResponseStream.Current.CancelReason, StringComparison.Ordinal);
+    }
+
+    private async Task LeakTreeWatchesAsync(SmallMember member)
+    {
+        var session = await TreeSession.OpenAsync(member.ZooKeeperPort);
+        _leaked.Add(session);
+        List<int> errors = [];
+        foreach (var numbers in Enumerable.Range(0, 20_000).Chunk(500))
+        {
+            errors = await session.CallAsync([.. numbers.Select(static number => new Request(Opcode.Exists, $"/missing{number}", true))]);
+        }
+
+        Assert.Equal(QuotaExceeded, errors[^1]);
+    }
+
+    private async Task LeakStreamsAsync(StoreClient leaker)
+    {
+        for (var i = 0; i < 2000; i++)
+        {
+            _leaked.Add(await leaker.WatchAsync());
+        }
+    }
+
+    /// <summary>Returns the number of connections before the first that is closed without an answer.</summary>
+    private async Task<int> LeakConnectionsAsync(int port, byte[] greeting)
+    {
+        var count = 0;
+        while (count < 3000 && await TryOpenAsync(port, greeting))
+        {
+            count++;
+        }
+
+        return count;
+    }
+
+    private async Task<bool> TryOpenAsync(int port, byte[] greeting)
+    {
+        try
+        {
+            var stream = await StoreClient.ConnectAsync(Leaker, port);
+            _leaked.Add(stream);
+            await stream.WriteAsync(greeting);
+            return await stream.ReadAsync(new byte[1]).AsTask().WaitAsync(Eventually.Limit) > 0;
+        }
+        catch (Exception closed) when (closed is IOException or SocketException { SocketErrorCode: SocketError.ConnectionReset })
+        {
+            return false;
+        }
+    }
+}

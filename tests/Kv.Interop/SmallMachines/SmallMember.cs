@@ -1,0 +1,58 @@
+using Kv.Testing.Processes;
+using Xunit;
+
+namespace Kv.Interop.SmallMachines;
+
+/// <summary>A member with all three protocols and the default settings, under a memory limit of 256 MiB.</summary>
+internal sealed class SmallMember : IAsyncDisposable
+{
+    public const int Mebibytes = 256;
+
+    private readonly MemoryLimit _limit = new(Mebibytes);
+
+    public SmallMember(params string[] flags)
+    {
+        Server = KvServer.PrepareUnder(_limit.Launcher, "default");
+        Server.UseFlags(
+        [
+            "--enable-zookeeper", $"--listen-zookeeper-urls=http://127.0.0.1:{ZooKeeperPort}", $"--listen-metrics-urls=http://127.0.0.1:{MetricsPort}",
+            "--enable-consul", $"--listen-consul-urls=http://127.0.0.1:{ConsulPort}", $"--listen-consul-dns=127.0.0.1:{FreePorts.Next()}", .. flags,
+        ]);
+    }
+
+    public KvServer Server { get; }
+
+    public int ZooKeeperPort { get; } = FreePorts.Next();
+
+    public int ConsulPort { get; } = FreePorts.Next();
+
+    public int MetricsPort { get; } = FreePorts.Next();
+
+    /// <summary>Fails if a member has exited by itself, or has run out of memory for any piece of work.</summary>
+    public static void AssertSurvived(KvServer server)
+    {
+        string[] signs = ["OutOfMemory", "Insufficient memory"];
+        var failure = server.Log.Split('\n').FirstOrDefault(line => signs.Any(sign => line.Contains(sign, StringComparison.Ordinal)));
+        Assert.True(failure is null, failure);
+        Assert.True(!server.UnexpectedExits.Any(), $"{string.Concat(server.UnexpectedExits)}\n{server.LogTail(10)}");
+    }
+
+    public async Task KillAndRestartAsync()
+    {
+        await Server.KillAsync();
+        await Server.LaunchAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        try
+        {
+            AssertSurvived(Server);
+        }
+        finally
+        {
+            await Server.DisposeAsync();
+            _limit.Dispose();
+        }
+    }
+}

@@ -1,0 +1,117 @@
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Testing;
+using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
+using Xunit;
+
+namespace Kv.Interop.SmallMachines;
+
+/// <summary>Fills members that have 256 MiB.</summary>
+[Heavy]
+public sealed class SmallStoreTests
+{
+    private const string Full = "the keys do not fit into memory";
+
+    [InteropFact("memory-limit", "etcdctl")]
+    public async Task A_store_of_150_MB_takes_updates_and_compactions_and_restarts()
+    {
+        const int Keys = 50_000, ValueBytes = 3000;
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var client = new StoreClient(member.Server);
+        using var watch = await client.WatchAsync();
+        var rounds = TestLength.Of(brief: 4, full: 40);
+        for (var round = 0; round < rounds; round++)
+        {
+            var writing = client.PutAsync(Keys, ValueBytes);
+            for (var events = 0; events < Keys; events += watch.ResponseStream.Current.Events.Count)
+            {
+                Assert.True(await watch.ResponseStream.MoveNext().WaitAsync(Eventually.Limit));
+            }
+
+            await writing;
+            await client.CompactAsync();
+        }
+
+        var all = new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End };
+        var inOnePiece = new TxnRequest { Success = { new RequestOp { RequestRange = all } } };
+        var tooLarge = await Assert.ThrowsAsync<RpcException>(() => client.Keys.TxnAsync(inOnePiece).ResponseAsync);
+        Assert.Equal(StatusCode.ResourceExhausted, tooLarge.StatusCode);
+        await CtlAsync(member.Server, "snapshot", "save", Path.Combine(member.Server.Scratch, "saved.db"));
+        await member.KillAndRestartAsync();
+
+        using var later = new StoreClient(member.Server);
+        var listed = await later.Keys.RangeAsync(all);
+        Assert.Equal(Keys, listed.Kvs.Count(kv => kv.Version == rounds && kv.Value.Length == ValueBytes));
+    }
+
+    [InteropFact("memory-limit", "etcdctl")]
+    public async Task Too_many_keys_raise_an_alarm_and_the_member_restarts_deletes_and_recovers()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        var keys = await FillAsync(member.Server);
+        await member.Server.LogHasAsync(Full);
+
+        await member.KillAndRestartAsync();
+        Assert.Contains(Full, await CtlAsync(member.Server, "endpoint", "status"), StringComparison.Ordinal);
+        Assert.Contains("NOSPACE", await CtlAsync(member.Server, "alarm", "list"), StringComparison.Ordinal);
+        await CtlAsync(member.Server, "alarm", "disarm");
+        Assert.Equal(keys, await FillAsync(member.Server));
+        Assert.Equal($"{keys}", await CtlAsync(member.Server, "del", "--prefix", "k/"));
+        await CtlAsync(member.Server, "defrag");
+
+        await member.KillAndRestartAsync();                    // with a tombstone for every key
+        using var client = new StoreClient(member.Server);
+        await client.CompactAsync();
+        await CtlAsync(member.Server, "alarm", "disarm");
+        await client.AssertServedAsync();
+    }
+
+    [InteropFact("memory-limit", "etcdctl")]
+    public async Task The_smallest_member_raises_the_alarm_and_loads_a_snapshot_beside_its_full_store()
+    {
+        using var limit = new MemoryLimit(SmallMember.Mebibytes);
+        await using var cluster = await ProcessCluster.StartAsync(3, "--snapshot-catchup-entries=1");
+        var leader = await cluster.LeaderAsync();
+        var small = cluster.First(member => member != leader);
+        await small.KillAsync();
+        small.Launcher = limit.Launcher;
+        await small.LaunchAsync();
+        var keys = await FillAsync(leader);
+        await small.LogHasAsync(Full);
+
+        await small.KillAsync();
+        using var client = new StoreClient(leader);
+        for (var number = 0; number < 100; number++)
+        {
+            var deleted = await client.Keys.DeleteRangeAsync(new DeleteRangeRequest { Key = StoreClient.Key(number) });
+            keys -= deleted.Deleted;
+        }
+
+        await small.LaunchAsync();
+        await small.LogHasAsync("applied snapshot");
+        using var reader = new StoreClient(small);
+        var counted = await reader.CountAsync();
+        Assert.Equal(keys, counted.Count);
+        SmallMember.AssertSurvived(small);
+    }
+
+    /// <summary>Puts keys until that is refused, and returns their number.</summary>
+    private static async Task<long> FillAsync(KvServer server)
+    {
+        using var client = new StoreClient(server);
+        var refused = await Assert.ThrowsAsync<RpcException>(() => client.PutAsync(keys: 2_000_000, valueBytes: 200, perTxn: 100));
+        Assert.Equal("etcdserver: mvcc: database space exceeded", refused.Status.Detail);
+        var counted = await client.CountAsync();
+        Assert.InRange(counted.Count, 250_000, 350_000);
+        return counted.Count;
+    }
+
+    private static async Task<string> CtlAsync(KvServer server, params string[] arguments)
+    {
+        var result = await Command.RunAsync("etcdctl", [$"--endpoints={server.Endpoint}", "--command-timeout=60s", .. arguments]);
+        return result.Succeeded().Trim();
+    }
+}

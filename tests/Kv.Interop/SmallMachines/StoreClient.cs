@@ -1,0 +1,85 @@
+using System.Net;
+using System.Net.Sockets;
+using Etcdserverpb;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
+using Kv.Testing.Processes;
+using Xunit;
+
+namespace Kv.Interop.SmallMachines;
+
+/// <summary>One gRPC connection from a loopback address, which stands for the client's machine. Its keys begin with <c>k/</c>.</summary>
+internal sealed class StoreClient(KvServer member, string address = "127.0.0.1") : IDisposable
+{
+    private readonly GrpcChannel _channel = GrpcChannel.ForAddress(member.Url, new GrpcChannelOptions
+    {
+        MaxReceiveMessageSize = null,
+        DisposeHttpClient = true,
+        HttpHandler = new SocketsHttpHandler { ConnectCallback = async (_, _) => await ConnectAsync(address, member.Port) },
+    });
+
+    public static ByteString First { get; } = ByteString.CopyFromUtf8("k/");
+
+    public static ByteString End { get; } = ByteString.CopyFromUtf8("k0");
+
+    public KV.KVClient Keys => new(_channel);
+
+    public Lease.LeaseClient Leases => new(_channel);
+
+    public Watch.WatchClient Watches => new(_channel);
+
+    public Maintenance.MaintenanceClient Maintenance => new(_channel);
+
+    public static async Task<NetworkStream> ConnectAsync(string from, int port)
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        socket.Bind(new IPEndPoint(IPAddress.Parse(from), 0));
+        await socket.ConnectAsync(IPAddress.Loopback, port);
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    public static ByteString Key(long number) => ByteString.CopyFromUtf8($"k/{number:D30}");
+
+    /// <summary>Puts keys in a scattered order, several in each transaction.</summary>
+    public Task PutAsync(int keys, int valueBytes, int perTxn = 20)
+    {
+        var value = ByteString.CopyFrom(new byte[valueBytes]);
+        return Parallel.ForAsync(0, keys / perTxn, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (batch, _) =>
+        {
+            var numbers = Enumerable.Range(batch * perTxn, perTxn).Select(number => number * 7919L % keys);
+            var puts = numbers.Select(number => new RequestOp { RequestPut = new PutRequest { Key = Key(number), Value = value } });
+            await Keys.TxnAsync(new TxnRequest { Success = { puts } }, cancellationToken: CancellationToken.None);
+        });
+    }
+
+    public async Task<RangeResponse> CountAsync() => await Keys.RangeAsync(new RangeRequest { Key = First, RangeEnd = End, CountOnly = true });
+
+    public async Task CompactAsync()
+    {
+        var newest = await CountAsync();
+        await Keys.CompactAsync(new CompactionRequest { Revision = newest.Header.Revision, Physical = true });
+    }
+
+    /// <summary>Opens a stream with a watcher of all keys.</summary>
+    public async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> WatchAsync()
+    {
+        var call = Watches.Watch();
+        await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = First, RangeEnd = End } });
+        Assert.True(await call.ResponseStream.MoveNext());
+        Assert.Equal("", call.ResponseStream.Current.CancelReason);
+        return call;
+    }
+
+    /// <summary>Checks that this client gets a lease, a watcher, a write and its event.</summary>
+    public async Task AssertServedAsync()
+    {
+        var lease = await Leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 });
+        using var watch = await WatchAsync();
+        await Keys.PutAsync(new PutRequest { Key = Key(0), Lease = lease.ID });
+        Assert.True(await watch.ResponseStream.MoveNext());
+        Assert.Equal(lease.ID, Assert.Single(watch.ResponseStream.Current.Events).Kv.Lease);
+    }
+
+    public void Dispose() => _channel.Dispose();
+}
