@@ -28,6 +28,7 @@ internal sealed class ProtocolContext : IDisposable
         _authorizer = new(() => new RequestAuthorizer(node(), Clock));
         _passwords = new(() => new PasswordHasher(node().Settings.Auth.BcryptCost));
         _insight = new(() => new MemberInsight(node()));
+        FailedLogins = new FailedLogins(logs.CreateLogger<FailedLogins>(), Clock);
         Access = new HttpAccess(options.Cors, options.HostWhitelist);
         Memory = new ResponseMemory(() => node().Settings.MaxResponseBytes) { Excess = MemoryBudget.OfProcess.ResponseExcessBytes, Evicted = LogEviction };
         Samples = options.EnableUi ? new CallSamples(client => Authorizer.FindUser(client), Clock) : null;
@@ -61,6 +62,8 @@ internal sealed class ProtocolContext : IDisposable
 
     /// <summary>Hashes and verifies passwords.</summary>
     public PasswordHasher Passwords => _passwords.Value;
+
+    public FailedLogins FailedLogins { get; }
 
     /// <summary>Read access to the node's internals. There is a single instance, because it holds the revision times.</summary>
     public MemberInsight Insight => _insight.Value;

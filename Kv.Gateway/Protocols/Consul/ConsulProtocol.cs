@@ -10,7 +10,11 @@ namespace Kv.Gateway.Consul;
 internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions options) : IProtocol
 {
     private readonly ConsulApi _api = new(
-        new ConsulStore(context.Node, new ConsulUsers(context.Node, () => context.Authorizer, () => context.Passwords), context.Clock, context.Stopping),
+        new ConsulStore(
+            context.Node,
+            new ConsulUsers(context.Node, () => context.Authorizer, () => context.Passwords, context.FailedLogins),
+            context.Clock,
+            context.Stopping),
         options,
         context.Log);
 

@@ -46,7 +46,7 @@ internal sealed partial class EtcdProtocol
                 AuthUserGrantRoleRequest.Parser, AuthUserRevokeRoleRequest.Parser, AuthRoleAddRequest.Parser,
                 AuthRoleGetRequest.Parser, AuthRoleListRequest.Parser,
                 AuthRoleDeleteRequest.Parser, AuthRoleGrantPermissionRequest.Parser, AuthRoleRevokePermissionRequest.Parser),
-            new AuthService(Node, Authorizer, _context.Passwords, _context.Logs.CreateLogger<AuthService>())),
+            new AuthService(Node, Authorizer, _context.Passwords, _context.FailedLogins)),
         ["v3lockpb.Lock"] = binder => Locks.Lock.BindService(
             new KnownFieldsBinder(binder, LockRequest.Parser, UnlockRequest.Parser), new LockService(_waiter.Value, _kv.Value)),
         ["v3electionpb.Election"] = binder => Elections.Election.BindService(

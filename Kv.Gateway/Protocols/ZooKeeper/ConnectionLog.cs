@@ -40,11 +40,15 @@ internal sealed class ConnectionLog(ProtocolContext context) : IConnectionLog
         RecordAsync(connection, isOpened ? "open-session" : "close-session", static _ => { });
 
     /// <inheritdoc/>
-    public ValueTask LoginFailedAsync(ClientConnection connection, string user) => RecordAsync(connection, "authenticate", json =>
+    public ValueTask LoginFailedAsync(ClientConnection connection, string user)
     {
-        json.WriteString("name", Shorten(user));
-        json.WriteString("error", nameof(ZooError.AuthFailed));
-    });
+        context.FailedLogins.Add(user, nameof(ZooError.AuthFailed), connection.Socket.Remote);
+        return RecordAsync(connection, "authenticate", json =>
+        {
+            json.WriteString("name", Shorten(user));
+            json.WriteString("error", nameof(ZooError.AuthFailed));
+        });
+    }
 
     /// <inheritdoc/>
     public void Answered(ClientConnection connection, bool isWrite, MonotonicTime received, TimeSpan took)

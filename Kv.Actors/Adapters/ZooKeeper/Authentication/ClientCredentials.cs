@@ -38,19 +38,26 @@ internal sealed class ClientCredentials
     public string? SaslName { get; private set; }
 
     /// <summary>Handles an auth request; false if it fails.</summary>
+    /// <param name="refusedSuperUser">The super user's name if the request has it with a wrong password. As in ZooKeeper, that is still a valid id.</param>
     [SuppressMessage("Security", "CA5350", Justification = "ZooKeeper's digest ids are SHA-1 hashes, which clients compute too.")]
-    public bool Authenticate(string? scheme, ReadOnlyMemory<byte>? secret)
+    public bool Authenticate(string? scheme, ReadOnlyMemory<byte>? secret, out string? refusedSuperUser)
     {
+        refusedSuperUser = null;
         if (scheme != Schemes.Digest || secret is not { } bytes)
         {
             return scheme == Schemes.Ip || (scheme == Schemes.X509 && _hasCertificate);
         }
 
         var text = Encoding.UTF8.GetString(bytes.Span);
-        var digest = $"{text.Split(':', 2)[0]}:{Convert.ToBase64String(SHA1.HashData(Encoding.UTF8.GetBytes(text)))}";
+        var name = text.Split(':', 2)[0];
+        var digest = $"{name}:{Convert.ToBase64String(SHA1.HashData(Encoding.UTF8.GetBytes(text)))}";
         if (CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(digest), Encoding.UTF8.GetBytes(_settings.SuperDigest)))
         {
             IsVerified |= TryAdd(Schemes.Super, "");
+        }
+        else if (_settings.SuperDigest.StartsWith($"{name}:", StringComparison.Ordinal))
+        {
+            refusedSuperUser = name;
         }
 
         return TryAdd(Schemes.Digest, digest);

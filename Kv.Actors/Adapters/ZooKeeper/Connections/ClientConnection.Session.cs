@@ -201,7 +201,12 @@ internal sealed partial class ClientConnection
 
         if (request.Type == OpCode.Auth)
         {
-            _isEnding = !_credentials.Authenticate(scheme, secret);
+            _isEnding = !_credentials.Authenticate(scheme, secret, out var refusedSuperUser);
+            if (_isEnding || refusedSuperUser is not null)
+            {
+                await _services.Log.LoginFailedAsync(this, refusedSuperUser ?? "").ConfigureAwait(false);
+            }
+
             _output.WriteReply(request.Xid, 0, _isEnding ? ZooError.AuthFailed : ZooError.None);
             Replied(request);
             return;

@@ -18,7 +18,7 @@ internal interface IConnectionLog
     /// <summary>A client has opened or closed its session.</summary>
     ValueTask SessionChangedAsync(ClientConnection connection, bool isOpened);
 
-    /// <summary>A SASL login has failed.</summary>
+    /// <summary>A SASL login or an auth request has failed, or a client has sent a wrong password for the super user.</summary>
     ValueTask LoginFailedAsync(ClientConnection connection, string user);
 
     /// <summary>A request other than a ping was answered. It is called for every request, so it must be fast.</summary>

@@ -1,9 +1,11 @@
+using System.Net;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.State;
 using Kv.Gateway.Audit;
 using Kv.Gateway.Auth;
+using Kv.Gateway.Grpc;
 
 namespace Kv.Gateway.Consul.Requests;
 
@@ -13,7 +15,7 @@ namespace Kv.Gateway.Consul.Requests;
 ///  AbCd….1234, a JWT    the token from a login, as for etcd's clients
 ///  none                 the user in the client certificate, if certificates identify users
 /// </code></remarks>
-internal sealed class ConsulUsers(Func<KvNode> node, Func<RequestAuthorizer> authorizer, Func<PasswordHasher> passwords)
+internal sealed class ConsulUsers(Func<KvNode> node, Func<RequestAuthorizer> authorizer, Func<PasswordHasher> passwords, FailedLogins failedLogins)
 {
     /// <summary>Returns the permissions of a request in a state, and its user's name, which is empty while auth is disabled.</summary>
     public async ValueTask<(Outcome<KeyAccess> Access, string User)> FindAccessAsync(ConsulRequest request, StoreRoot root)
@@ -56,7 +58,7 @@ internal sealed class ConsulUsers(Func<KvNode> node, Func<RequestAuthorizer> aut
             return await passwords().VerifyAsync(token[(colon + 1)..], login, request.Http.RequestAborted).ConfigureAwait(false) switch
             {
                 true => new AuthCaller(user, root.Auth.Revision),
-                false => RefuseLogin(user, root),
+                false => RefuseLogin(request.Http.Connection, user, root),
                 null => KvError.RequestTooManyRequests,
             };
         }
@@ -69,10 +71,13 @@ internal sealed class ConsulUsers(Func<KvNode> node, Func<RequestAuthorizer> aut
         return authorizer().FindCaller(token, root.Auth);
     }
 
-    /// <summary>The audit log gets the name only if there is such a user. Otherwise the text before the colon may be part of a secret.</summary>
-    private static KvError RefuseLogin(string name, StoreRoot root)
+    /// <summary>The logs get the name only if there is such a user. Otherwise the text before the colon may be part of a secret.</summary>
+    private KvError RefuseLogin(ConnectionInfo connection, string name, StoreRoot root)
     {
-        AuditScope.Current?.LoginRefused(root.Auth.Users.ContainsKey(name) ? name : "");
+        var user = root.Auth.Users.ContainsKey(name) ? name : "";
+        var remote = connection.RemoteIpAddress is { } address ? new IPEndPoint(address, connection.RemotePort) : null;
+        AuditScope.Current?.LoginRefused(user);
+        failedLogins.Add(user, ErrorMap.Text(KvError.AuthFailed), remote);
         return KvError.InvalidAuthToken;
     }
 }

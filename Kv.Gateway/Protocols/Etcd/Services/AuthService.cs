@@ -8,18 +8,16 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
-using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Services;
 
 /// <summary>Implements etcdserverpb.Auth: users, roles and logins. Changes go through the log with hashes instead of passwords.</summary>
-internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, PasswordHasher passwords, ILogger<AuthService> log)
+internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, PasswordHasher passwords, FailedLogins failedLogins)
     : Protos.Etcdserverpb.Auth.AuthBase
 {
     private const string SecretLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     private const int SecretLength = 16;
     private const int MaxCredentialLength = 4096;
-    private readonly LogRateLimiter _refusals = new(TimeProvider.System);
 
     /// <inheritdoc/>
     public override Task<AuthEnableResponse> AuthEnable(AuthEnableRequest request, ServerCallContext context) =>
@@ -55,9 +53,9 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
             var error = await CheckPasswordAsync(root.Auth, request, context.CancellationToken).ConfigureAwait(false);
             if (error != KvError.None)
             {
-                if (error != KvError.AuthNotEnabled && _refusals.TryTake(out var unlogged))
+                if (error != KvError.AuthNotEnabled)
                 {
-                    log.LoginRefused(request.Name, ErrorMap.Text(error), context.Peer, unlogged);
+                    failedLogins.Add(request.Name, ErrorMap.Text(error), context.Peer);
                 }
 
                 throw ErrorMap.Exception(error);

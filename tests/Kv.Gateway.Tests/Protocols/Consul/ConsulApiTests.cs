@@ -86,7 +86,7 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
     public async Task A_query_waits_for_what_it_asked_about(string mode)
     {
         using var stopping = new CancellationTokenSource();
-        var store = new ConsulStore(() => node.Node, new ConsulUsers(() => node.Node, null!, null!), TimeProvider.System, stopping.Token);
+        var store = new ConsulStore(() => node.Node, new ConsulUsers(() => node.Node, null!, null!, null!), TimeProvider.System, stopping.Token);
         var before = (await node.Kv.PutAsync(new PutRequest { Key = B("consul/test/a"), Value = B("1") })).Header.Revision;
         var reads = 0;
 
