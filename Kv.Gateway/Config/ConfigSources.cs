@@ -68,7 +68,7 @@ public static class ConfigSources
             : YamlConfigReader.TryRead(yamlPath, yamlText, chosen, warnings);
         if (problem is not null)
         {
-            return Refuse(problem);
+            return Refuse(problem + ZooCfg.Advice(yamlText));
         }
 
         if (Unsupported(chosen) is { } refusal)
@@ -93,7 +93,7 @@ public static class ConfigSources
             try
             {
                 var lookup = OfNode(HoconFile.Read(hoconText), environment.GetValueOrDefault(NodeVariable), hoconPath);
-                warnings.AddRange(HoconFile.Warnings(hoconText));
+                warnings.AddRange(HoconFile.Warnings(hoconPath, hoconText, environment.GetValueOrDefault(NodeVariable)));
                 foreach (var flag in EtcdFlags.All.Where(f => f.HoconKey is not null && f.AliasOf is null && !named.ContainsKey(f.Name)))
                 {
                     if (lookup(flag) is not { } text)
@@ -111,7 +111,7 @@ public static class ConfigSources
             }
             catch (FormatException e)
             {
-                return Refuse($"{hoconPath}: {e.Message}");
+                return Refuse($"{hoconPath}: {e.Message}{ZooCfg.Advice(hoconText)}");
             }
         }
 

@@ -63,13 +63,34 @@ public static class HoconFile
         };
     }
 
-    /// <summary>Finds keys outside <c>kv</c> that look like its settings. They only cause a warning, because an extension may read them.</summary>
+    /// <summary>Finds the parts of a file that are ignored. They only cause warnings, because an extension may read them.</summary>
     /// <param name="text">A text that <see cref="Read"/> accepts.</param>
-    internal static IEnumerable<ConfigWarning> Warnings(string text) =>
-        from key in Keys(HoconText.Parse(text))
+    /// <param name="node">The selected section of <c>kv-nodes</c>, if any.</param>
+    internal static List<ConfigWarning> Warnings(string path, string text, string? node)
+    {
+        var keys = Keys(HoconText.Parse(text)).Where(static key => key.Length > 0).ToList();
+        var warnings = MisplacedKeys(keys, text).ToList();
+        var hasSettings = keys.Exists(static key => _sections.Contains(key.Split('.')[0]));
+        var hasForeignKeys = keys.Exists(static key => Misplaced(key) is null);
+        if (!hasSettings && hasForeignKeys)
+        {
+            warnings.Insert(0, new ConfigWarning("nothing in the HOCON file is a setting; settings are in the section kv", "file", path + ZooCfg.Advice(text)));
+        }
+
+        if (string.IsNullOrEmpty(node) && keys.Exists(static key => key.StartsWith(OfNodes, StringComparison.Ordinal)))
+        {
+            warnings.Add(new ConfigWarning($"the section kv-nodes of the HOCON file is ignored without {ConfigSources.NodeVariable}", "file", path));
+        }
+
+        return warnings;
+    }
+
+    /// <summary>Finds keys outside <c>kv</c> that look like its settings, or like ZooKeeper's.</summary>
+    private static IEnumerable<ConfigWarning> MisplacedKeys(List<string> keys, string text) =>
+        from key in keys
         where !_sections.Contains(key.Split('.')[0]) || key.StartsWith("akka.kv.", StringComparison.Ordinal)
         where !text.Contains($"${{{key.Split('.')[0]}", StringComparison.Ordinal)              // a value for substitutions
-        let meant = Misplaced(key)
+        let meant = Misplaced(key) ?? ZooCfg.CounterpartOf(key)
         where meant is not null
         select new ConfigWarning("key outside the section kv in the HOCON file; ignored", "key", $"{key} (nearest: {meant})");
 
