@@ -121,7 +121,13 @@ public static class ConfigSources
             return Refuse("--advertise-client-urls is required when --listen-client-urls is set explicitly");
         }
 
-        if (OptionsBuilder.Build(new FlagValues(named), hoconText, out var options) is { } mistake)
+        var settings = new GivenSettings(new FlagValues(named), hoconText);
+        if (ProtocolRequestLimits.RaisedDefault(settings) is { } requestBytes)
+        {
+            named[ProtocolRequestLimits.Flag] = requestBytes.ToString(CultureInfo.InvariantCulture);
+        }
+
+        if (OptionsBuilder.Build(settings.Flags, hoconText, out var options) is { } mistake)
         {
             return Refuse(mistake);
         }
@@ -132,6 +138,7 @@ public static class ConfigSources
         }
 
         warnings.AddRange(OptionsBuilder.TlsWarnings(named, options!));
+        warnings.AddRange(SettingConflicts.Warnings(settings, options!));
         return new ConfigResult.Run(options!, warnings);
 
         // The two files can be named by flag or variable even when a YAML file overrides all other flags.

@@ -142,6 +142,10 @@ public static class HoconFile
 
     private static bool IsOfFlag(string key) => EtcdFlags.All.Any(flag => flag.HoconKey == key);
 
+    /// <summary>Lists the keys under <c>kv</c> that a text sets.</summary>
+    internal static IEnumerable<string> SettingsIn(string text) =>
+        Keys(HoconText.Parse(text)).Where(static key => key.StartsWith(Own, StringComparison.Ordinal) && _known.Value.Contains(key));
+
     private static IEnumerable<string> Keys(Akka.Configuration.Config? config)
     {
         for (; config is { IsEmpty: false }; config = config.Fallback)

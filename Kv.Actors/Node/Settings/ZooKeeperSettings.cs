@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Kv.Actors.Model;
+using Kv.Actors.ZooKeeperTree;
 using static Kv.Actors.Settings.SettingReader;
 
 namespace Kv.Actors.Settings;
@@ -7,6 +8,9 @@ namespace Kv.Actors.Settings;
 /// <summary>Settings of ZooKeeper's client protocol, apart from its listeners.</summary>
 internal sealed record ZooKeeperSettings
 {
+    /// <summary>The room that a log entry needs beside a request, for the caller's ids.</summary>
+    public const int EntryOverheadBytes = 2 * Identities.MaxBytes;
+
     /// <summary>The four-letter words that are implemented.</summary>
     public static IReadOnlyList<string> KnownWords { get; } = ["conf", "cons", "envi", "isro", "mntr", "ruok", "srvr", "stat", "wchs"];
 

@@ -19,6 +19,9 @@ internal static partial class SettingsPage
         Durations have a unit (`100ms`, `2h`). Sizes are bytes, or have a unit (`2GiB`). If a setting has a [flag](flags.md), the flag and its
         environment variable take precedence over the file. There are complete examples for [a single member](../../hocon/single.conf),
         [three members on one machine](../../hocon/cluster.conf) and [production](../../hocon/production.conf).
+
+        An unknown key under `kv` fails the start. The member starts with a warning if nothing in the file is a setting, or if `settings contradict each other`,
+        such as `--backup-interval` without `--backup-dir`.
         """;
 
     private const string Source = "[reference.conf](../../hocon/reference.conf) and [wal-journal.conf](../../hocon/wal-journal.conf)";

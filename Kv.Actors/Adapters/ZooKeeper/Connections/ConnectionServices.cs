@@ -20,7 +20,8 @@ internal sealed record ConnectionServices(StoreClient Store, ZooKeeperSettings S
     public ConnectionMetrics Metrics { get; } = new(Store.Node.Metrics.Registry);
 
     /// <summary>Size limit of a request. It leaves room in a log entry for the caller's ids.</summary>
-    public int MaxRequestBytes { get; } = Math.Min(Settings.MaxRequestBytes, Math.Max(1024, Store.Node.Settings.MaxRequestBytes - (2 * Identities.MaxBytes)));
+    public int MaxRequestBytes { get; } =
+        Math.Min(Settings.MaxRequestBytes, Math.Max(1024, Store.Node.Settings.MaxRequestBytes - ZooKeeperSettings.EntryOverheadBytes));
 
     public MonotonicTime Now => MonotonicTime.Now(Store.Clock);
 

@@ -1,0 +1,115 @@
+using Kv.Actors.Settings;
+
+namespace Kv.Gateway.Config;
+
+/// <summary>Finds valid settings that another setting defeats. They cause warnings, because the member can run with them.</summary>
+internal static class SettingConflicts
+{
+    /// <summary>The flag that turns each feature on, and the keys that only this feature reads. A final star stands for any ending.</summary>
+    private static readonly (string Flag, string[] Keys)[] _features =
+    [
+        ("enable-zookeeper", ["kv.zookeeper.*"]),
+        ("enable-consul", ["kv.consul.*"]),
+        ("enable-distributed-tracing", ["kv.tracing.*"]),
+        ("enable-log-rotation", ["kv.log.rotation-json"]),
+        ("audit-log-path", ["kv.audit.*"]),
+        ("backup-dir", ["kv.backup.interval", "kv.backup.keep*"]),
+        ("backup-to", ["kv.backup.continuous.retention", "kv.backup.continuous.upload-interval", "kv.backup.continuous.base-interval"]),
+    ];
+
+    public static IEnumerable<ConfigWarning> Warnings(GivenSettings settings, KvServerOptions options)
+    {
+        var changed = settings.ChangedKeys();
+        List<string> conflicts = [.. OfFeatures(settings.Flags, changed), .. OfIntervals(settings, changed)];
+        foreach (var (key, needed) in ProtocolRequestLimits.Unreachable(settings))
+        {
+            conflicts.Add($"{key} needs --max-request-bytes={needed}, which is {options.MaxRequestBytes}: raise that flag or leave it unset");
+        }
+
+        if (options.ZooKeeper is { } zooKeeper)
+        {
+            var hasCertificates = options.ClientTls.IsMutual && zooKeeper.ListenUrls.Any(static url => url.IsTls);
+            conflicts.AddRange(OfZooKeeperSizes(settings, options.QuotaBytes));
+            conflicts.AddRange(OfZooKeeperLogins(settings, changed, hasCertificates));
+        }
+
+        return conflicts.Select(static conflict => new ConfigWarning("settings contradict each other", "reason", conflict));
+    }
+
+    private static IEnumerable<string> OfFeatures(FlagValues flags, List<string> changed)
+    {
+        foreach (var (flag, patterns) in _features)
+        {
+            if (changed.Contains(EtcdFlags.Find(flag)!.HoconKey!))
+            {
+                continue;
+            }
+
+            var unused = changed.FindAll(key => patterns.Any(pattern => Matches(pattern, key)) && !IsLoopbackListener(flags, key));
+            if (unused.Count > 0)
+            {
+                yield return $"without --{flag}, these have no effect: {string.Join(", ", unused.Select(NameOf))}";
+            }
+        }
+    }
+
+    private static bool Matches(string pattern, string key) => pattern.EndsWith('*') ? key.StartsWith(pattern[..^1], StringComparison.Ordinal) : key == pattern;
+
+    private static string NameOf(string key) => GivenSettings.FlagOf(key) is { } flag ? $"{key} (--{flag.Name})" : key;
+
+    /// <summary>Members on one machine, such as those of <c>--try-cluster</c>, get ports for all protocols in case one is enabled.</summary>
+    private static bool IsLoopbackListener(FlagValues flags, string key) => GivenSettings.FlagOf(key) is { } flag
+        && flag.Name.StartsWith("listen-", StringComparison.Ordinal)
+        && flags.List(flag.Name).All(static address => address.Contains("127.0.0.1:", StringComparison.Ordinal));
+
+    private static IEnumerable<string> OfIntervals(GivenSettings settings, List<string> changed)
+    {
+        const string Ping = "kv.peer.ping-interval", Unreachable = "kv.peer.unreachable-after", Base = "kv.backup.continuous.base-interval";
+        var ping = settings.File.Time(Ping) ?? ReferenceConfig.Load().GetTimeSpan(Ping);
+        var unreachable = settings.File.Time(Unreachable) ?? ReferenceConfig.Load().GetTimeSpan(Unreachable);
+        if (ping >= unreachable)
+        {
+            yield return $"{Ping} is not shorter than {Unreachable}, so healthy members can count as unreachable";
+        }
+
+        var retention = settings.Flags.Duration("backup-retention");
+        if (changed.Contains(Base) && retention > TimeSpan.Zero && settings.File.Time(Base) > retention / 4)
+        {
+            yield return $"{Base} is lowered to a quarter of --backup-retention";
+        }
+    }
+
+    private static IEnumerable<string> OfZooKeeperSizes(GivenSettings settings, long quotaBytes)
+    {
+        var clientMemory = settings.File.Bytes("kv.limits.response-bytes");
+        if (clientMemory > 0 && settings.File.Bytes("kv.zookeeper.max-request-bytes") > clientMemory)
+        {
+            yield return "kv.zookeeper.max-request-bytes exceeds kv.limits.response-bytes, which must hold a request while it arrives";
+        }
+
+        if (settings.File.Bytes("kv.zookeeper.max-history-bytes") > quotaBytes / 4)
+        {
+            yield return "kv.zookeeper.max-history-bytes is lowered to a quarter of --quota-backend-bytes";
+        }
+    }
+
+    private static IEnumerable<string> OfZooKeeperLogins(GivenSettings settings, List<string> changed, bool hasCertificates)
+    {
+        var requiresLogin = settings.File.Switch("kv.zookeeper.require-authentication");
+        var requiresUser = settings.File.Switch("kv.zookeeper.require-user") == true;
+        var hasUsers = hasCertificates || changed.Contains("kv.zookeeper.sasl-users");
+        if (requiresUser && requiresLogin == false)
+        {
+            yield return "kv.zookeeper.require-authentication = off has no effect while require-user is on";
+        }
+
+        if (requiresUser && !hasUsers)
+        {
+            yield return "kv.zookeeper.require-user refuses every client: set sasl-users, or use an https URL with --client-cert-auth";
+        }
+        else if (requiresLogin == true && !hasUsers && !changed.Contains("kv.zookeeper.super-digest"))
+        {
+            yield return "kv.zookeeper.require-authentication refuses every client: set sasl-users, or use an https URL with --client-cert-auth";
+        }
+    }
+}
