@@ -141,6 +141,11 @@ internal sealed partial class RaftActor
 
         foreach (var entry in committed)
         {
+            if (_core.Role == Role.Leader && !entry.Data.IsEmpty)
+            {
+                _setup.Shared.Metrics.ProposalBytes.Record(entry.Data.Length);
+            }
+
             if (entry.IsConfChange)
             {
                 ChangeMembers(entry);

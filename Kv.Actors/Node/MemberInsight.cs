@@ -6,6 +6,7 @@ using Kv.Actors.ContinuousBackup;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Replication;
 using Kv.Actors.State;
 using Kv.Persistence.Io;
 
@@ -86,6 +87,20 @@ public sealed class MemberInsight
             var late = new PeerReply(KvError.Timeout, default);
             reply.TrySetResult(late);                          // lets the actor that tracks the call forget it
             return late;
+        }
+    }
+
+    /// <summary>Returns how far this leader has replicated to a member; null if Raft does not track that member or does not answer in time.</summary>
+    internal async Task<MemberProgress?> FindProgressAsync(NodeId member)
+    {
+        try
+        {
+            var asked = _node.Setup.AskAsync<MemberProgress?>(_node.Actors.Raft, answer => new RaftCommand.AskProgress(member.Value, answer));
+            return await asked.ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return null;
         }
     }
 

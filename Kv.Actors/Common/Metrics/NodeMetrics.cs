@@ -89,6 +89,9 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_replaced_members_total</c>: Members without usable data that this member replaced as leader.</summary>
     public Counter ReplacedMembers { get; }
 
+    /// <summary>Sizes of the entries that this member has committed as leader. Not published.</summary>
+    internal Extremes ProposalBytes { get; } = new();
+
     /// <summary>Leadership transfers that this member began because its disk was slow.</summary>
     internal Counter SlowDiskTransfers { get; }
 

@@ -11,8 +11,11 @@ internal sealed record ZooKeeperSettings
     /// <summary>The room that a log entry needs beside a request, for the caller's ids.</summary>
     public const int EntryOverheadBytes = 2 * Identities.MaxBytes;
 
+    /// <summary>The four-letter words that <c>*</c> stands for. They show no node's path and change nothing.</summary>
+    public static IReadOnlyList<string> DefaultWords { get; } = ["conf", "cons", "dirs", "envi", "isro", "mntr", "ruok", "srvr", "stat", "wchs"];
+
     /// <summary>The four-letter words that are implemented.</summary>
-    public static IReadOnlyList<string> KnownWords { get; } = ["conf", "cons", "envi", "isro", "mntr", "ruok", "srvr", "stat", "wchs"];
+    public static IReadOnlyList<string> KnownWords { get; } = [.. DefaultWords, "crst", "dump", "srst", "wchc", "wchp"];
 
     public required TimeSpan MinSessionTimeout { get; init; }
 
@@ -83,7 +86,7 @@ internal sealed record ZooKeeperSettings
 
     private static IReadOnlyList<string> ReadWord(string word) => word switch
     {
-        "*" => KnownWords,
+        "*" => DefaultWords,
         _ when KnownWords.Contains(word) => [word],
         _ => throw new ConfigurationException($"kv.zookeeper.four-letter-words has \"{word}\": it must be \"*\" or one of {string.Join(", ", KnownWords)}"),
     };

@@ -25,6 +25,8 @@ internal static class TreeKeys
 
     public static KeyRange Nodes { get; } = KeyRange.Prefix(NodePrefix);
 
+    public static KeyRange LargeData { get; } = KeyRange.Prefix(DataPrefix);
+
     public static KeyRange Sweeps { get; } = KeyRange.Prefix(SweepPrefix);
 
     public static KeyRange Sessions { get; } = KeyRange.Prefix(SessionPrefix);

@@ -25,7 +25,8 @@ internal sealed record TreeNode
     /// <summary>The <see cref="DataLength"/> of null data, which clients distinguish from empty data.</summary>
     public const int NullData = -1;
 
-    private const int FixedBytes = 73;
+    /// <summary>The size of a record without its ACL and data.</summary>
+    public const int FixedBytes = 73;
 
     public NodeKind Kind { get; init; }
 

@@ -58,6 +58,19 @@ internal sealed class TreeView(StoreRoot root)
     /// <summary>Counts the ephemeral nodes of a session in the newest state. O(1).</summary>
     public int CountEphemerals(long session) => Math.Max(0, root.LeaseKeys.KeysOf(new LeaseId(session)).Count - 1);
 
+    /// <summary>Adds up the paths, the data and the ACLs other than the open one. O(nodes); it reads no value.</summary>
+    public long CountDataBytes()
+    {
+        if (State is null)
+        {
+            return 0;
+        }
+
+        var overhead = TreeKeys.Nodes.Key.Length + TreeNode.FixedBytes;
+        var inRecords = Records(TreeKeys.Nodes).Sum(node => (long)node.Key.Length + node.ValueLength - overhead);
+        return inRecords + Records(TreeKeys.LargeData).Sum(static data => (long)data.ValueLength);
+    }
+
     /// <summary>Enumerates the sessions by id.</summary>
     public IEnumerable<SessionRecord> Sessions() =>
         Records(TreeKeys.Sessions).Select(record => SessionRecord.Read(root.Kv, record.Lease.Value)).OfType<SessionRecord>();

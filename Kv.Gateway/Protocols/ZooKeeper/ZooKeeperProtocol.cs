@@ -4,6 +4,7 @@ using Kv.Actors.Adapters.ZooKeeper;
 using Kv.Gateway.Config;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;
+using Kv.Gateway.ZooKeeper.Words;
 using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Gateway.ZooKeeper;
@@ -22,7 +23,7 @@ internal sealed class ZooKeeperProtocol(ProtocolContext context, ZooKeeperOption
         var settings = context.Node().Settings.ZooKeeper ?? throw new InvalidOperationException("the node was started without kv.zookeeper.enabled");
         var log = new ConnectionLog(context);
         var adapter = new ZooKeeperAdapter(new StoreClient(context.Node, context.Clock, context.Stopping), settings, log, RandomNumberGenerator.GetBytes);
-        _server = new ZooKeeperServer(context, adapter, new FourLetterWords(adapter, options), log);
+        _server = new ZooKeeperServer(context, adapter, new FourLetterWords(adapter, context.Insight, options), log);
     }
 
     /// <inheritdoc/>

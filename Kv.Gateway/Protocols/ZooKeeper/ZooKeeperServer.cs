@@ -5,6 +5,7 @@ using System.Net;
 using System.Text;
 using Kv.Actors.Adapters.ZooKeeper;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
+using Kv.Gateway.ZooKeeper.Words;
 using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Gateway.ZooKeeper;
@@ -82,9 +83,8 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
             return null;
         }
 
-        if (words.Answer(Encoding.ASCII.GetString(head)) is { } text)
+        if (await words.TryAnswerAsync(Encoding.ASCII.GetString(head), pipe.Output, either.Token).ConfigureAwait(false))
         {
-            await pipe.Output.WriteAsync(Encoding.UTF8.GetBytes(text), either.Token).ConfigureAwait(false);
             return null;
         }
 

@@ -66,7 +66,8 @@ internal sealed partial class ClientConnection
 
         Hold(before - _output.Length);
         _services.Metrics.Notifications.Add(count);
-        Sent += count;
+        _services.Metrics.NotificationBytes.Add(_output.Length - before);
+        Statistics.Notifications += count;
         return count > 0;
     }
 

@@ -88,6 +88,7 @@ internal sealed partial class ClientConnection
             await _wake.WaitAsync().ConfigureAwait(false);
         }
 
+        _services.Metrics.Connects.Add();
         var obstacle = FindObstacle();
         if (ConnectRequest.Read(first.Frame) is not { } request || obstacle is not null)
         {
@@ -124,7 +125,7 @@ internal sealed partial class ClientConnection
             return false;
         }
 
-        Replied(first, isWrite: true);
+        Replied(first, isWrite: true, connectZxid: Session is null ? 0 : _services.Dispatcher.Tree.Zxid);
         await SendAsync().ConfigureAwait(false);
         return Session is not null;
     }
@@ -183,6 +184,12 @@ internal sealed partial class ClientConnection
     private bool MayUseTree() =>
         !LacksUser && (_credentials.IsVerified || !(_services.Settings.RequiresAuthentication ?? _services.Store.LocalState.Auth.IsEnabled));
 
+    private ValueTask LoginFailedAsync(string user)
+    {
+        _services.Metrics.FailedLogins.Add();
+        return _services.Log.LoginFailedAsync(this, user);
+    }
+
     /// <summary>Handles an auth or SASL request. A failure ends the connection.</summary>
     private async ValueTask AuthenticateAsync(ClientRequest request)
     {
@@ -204,7 +211,7 @@ internal sealed partial class ClientConnection
             _isEnding = !_credentials.Authenticate(scheme, secret, out var refusedSuperUser);
             if (_isEnding || refusedSuperUser is not null)
             {
-                await _services.Log.LoginFailedAsync(this, refusedSuperUser ?? "").ConfigureAwait(false);
+                await LoginFailedAsync(refusedSuperUser ?? "").ConfigureAwait(false);
             }
 
             _output.WriteReply(request.Xid, 0, _isEnding ? ZooError.AuthFailed : ZooError.None);
@@ -214,7 +221,7 @@ internal sealed partial class ClientConnection
 
         if (_credentials.ContinueSasl(secret.GetValueOrDefault().Span, _services.RandomBytes, out var token) is { } refused)
         {
-            await _services.Log.LoginFailedAsync(this, refused).ConfigureAwait(false);
+            await LoginFailedAsync(refused).ConfigureAwait(false);
             (_isEnding, token) = (true, null);
         }
 

@@ -87,6 +87,19 @@ internal sealed partial class ClientConnection
     private async Task SyncAsync(ClientRequest request)
     {
         await SendAsync().ConfigureAwait(false);
+        _services.Metrics.PendingSyncs.Add(1);
+        try
+        {
+            await AnswerWhenCurrentAsync(request).ConfigureAwait(false);
+        }
+        finally
+        {
+            _services.Metrics.PendingSyncs.Add(-1);
+        }
+    }
+
+    private async Task AnswerWhenCurrentAsync(ClientRequest request)
+    {
         while (!IsClosed)
         {
             var root = await _services.Store.Node.Reads.LinearizableAsync(_services.Store.Stopping).ConfigureAwait(false);

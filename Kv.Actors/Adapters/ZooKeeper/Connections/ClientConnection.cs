@@ -27,6 +27,8 @@ internal sealed partial class ClientConnection : IWatcher
     private readonly JuteWriter _output = new();
     private readonly WakeSignal _wake;
     private readonly WakeSignal _room;
+    private long _received;
+    private long _replied;
     private int _isClosed;
     private volatile bool _hasInputEnded;
     private volatile bool _isEnding;                           // the output so far is the last
@@ -35,6 +37,7 @@ internal sealed partial class ClientConnection : IWatcher
     public ClientConnection(ConnectionServices services, IClientSocket socket)
     {
         (_services, _socket, Opened) = (services, socket, services.Now);
+        OpenedUnixMilliseconds = services.Store.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         _credentials = new ClientCredentials(services.Settings, socket.Remote?.Address, socket.CertificateSubject);
         _wake = new WakeSignal(services.Store.Executor);
         _room = new WakeSignal(services.Store.Executor);
@@ -44,19 +47,21 @@ internal sealed partial class ClientConnection : IWatcher
 
     public MonotonicTime Opened { get; }
 
+    public long OpenedUnixMilliseconds { get; }
+
     /// <inheritdoc/>
     public Identities Identities => _credentials.Identities;
 
     public bool IsClosed => Volatile.Read(ref _isClosed) != 0;
 
-    /// <summary>The number of requests that wait for their turn.</summary>
-    public int Queued => _requests.Count;
+    /// <summary>The number of requests that have no reply yet.</summary>
+    public long Outstanding => Math.Max(0, Volatile.Read(ref _received) - Volatile.Read(ref _replied));
 
-    /// <summary>The number of frames received.</summary>
-    public long Received { get; private set; }
+    /// <summary>The time of the newest request.</summary>
+    public MonotonicTime LastReceived { get; private set; }
 
-    /// <summary>The number of replies and notifications.</summary>
-    public long Sent { get; private set; }
+    /// <summary>The traffic since the start or since <see cref="ResetStatistics"/>.</summary>
+    public ConnectionStatistics Statistics { get; private set; } = new();
 
     /// <summary>Whether the transport must call <see cref="WaitForRoomAsync"/> before it passes on more frames.</summary>
     public bool IsBacklogged => _requests.IsFull;
@@ -64,15 +69,20 @@ internal sealed partial class ClientConnection : IWatcher
     /// <summary>Queues a frame without its length field. The first is the connect request. Call <see cref="Process"/> after the last available one.</summary>
     public void Receive(byte[] frame)
     {
-        if (Received++ > 0 && frame.Length < ClientRequest.HeaderBytes)
+        if (_received++ > 0 && frame.Length < ClientRequest.HeaderBytes)
         {
             Drop($"a request has only {frame.Length} bytes");
             return;
         }
 
         Hold(frame.Length);
-        _requests.Add(new ClientRequest(frame, _services.Now));
+        LastReceived = _services.Now;
+        Statistics.Received++;
+        _services.Metrics.RecordRequest(frame.Length);
+        _requests.Add(new ClientRequest(frame, LastReceived));
     }
+
+    public void ResetStatistics() => Statistics = new ConnectionStatistics();
 
     /// <summary>Renews the session and handles the queued frames. Reads may be answered on the calling thread.</summary>
     public void Process()
@@ -231,17 +241,28 @@ internal sealed partial class ClientConnection : IWatcher
     }
 
     /// <summary>Counts a request whose reply is in the output.</summary>
-    private void Replied(ClientRequest request, bool isWrite = false)
+    /// <param name="connectZxid">For the connect request, whose reply has no header: the zxid at which it was handled.</param>
+    private void Replied(ClientRequest request, bool isWrite = false, long? connectZxid = null)
     {
-        var metrics = _services.Metrics;
-        var took = _services.Now.Since(request.Received);
-        metrics.Record(isWrite ? metrics.Writes : metrics.Reads, took);
+        var now = _services.Now;
+        var took = now.Since(request.Received);
+        _services.Metrics.RecordReply(isWrite, took, _output.LastFrameBytes);
+        if (connectZxid is { } zxid)
+        {
+            Statistics.RecordReply(type: null, xid: 0, zxid, now, took);
+        }
+        else
+        {
+            Statistics.RecordReply(request.Type, request.Xid, _output.LastZxid, now, took);
+        }
+
         if (isWrite || request.Type != OpCode.Ping)
         {
             _services.Log.Answered(this, isWrite, request.Received, took);
         }
 
         Hold(-request.Frame.Length);
-        (Sent, _hasReplies) = (Sent + 1, true);
+        _replied++;
+        _hasReplies = true;
     }
 }

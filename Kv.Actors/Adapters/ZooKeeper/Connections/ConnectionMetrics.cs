@@ -5,8 +5,6 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 /// <summary>The counters of all connections, for the metrics page and the four-letter words. Thread-safe.</summary>
 internal sealed class ConnectionMetrics
 {
-    private long _minTicks = long.MaxValue, _maxTicks;
-
     public ConnectionMetrics(MetricsRegistry registry)
     {
         var durations = registry.Histograms(
@@ -38,25 +36,39 @@ internal sealed class ConnectionMetrics
 
     public Counter Dropped { get; }
 
-    public long Requests => Reads.Count + Writes.Count;
+    // Only the four-letter words show the rest.
+    public Counter Connects { get; } = new();
 
-    /// <summary>The shortest, mean and longest duration of a request; zero before the first.</summary>
-    public (TimeSpan Min, TimeSpan Mean, TimeSpan Max) Latency => Requests is > 0 and var count
-        ? (new TimeSpan(Math.Min(_minTicks, _maxTicks)), TimeSpan.FromSeconds((Reads.Sum + Writes.Sum) / count), new TimeSpan(_maxTicks))
-        : default;
+    public Counter FailedLogins { get; } = new();
 
-    /// <summary>Records a request. Concurrent calls may overwrite each other's extreme, which costs less than a lock.</summary>
-    public void Record(Histogram type, TimeSpan duration)
+    /// <summary>Requests, including connect requests and pings.</summary>
+    public Counter Received { get; } = new();
+
+    public Counter ReceivedBytes { get; } = new();
+
+    public Counter ReplyBytes { get; } = new();
+
+    public Counter NotificationBytes { get; } = new();
+
+    public Gauge PendingSyncs { get; } = new();
+
+    public Extremes LatencyTicks { get; } = new();
+
+    /// <summary>Sizes of replies, without their length fields.</summary>
+    public Extremes ReplySizes { get; } = new();
+
+    public void RecordRequest(int frameBytes)
     {
-        type.Record(duration);
-        if (duration.Ticks < _minTicks)
-        {
-            _minTicks = duration.Ticks;
-        }
+        Received.Add();
+        ReceivedBytes.Add(sizeof(int) + frameBytes);
+    }
 
-        if (duration.Ticks > _maxTicks)
-        {
-            _maxTicks = duration.Ticks;
-        }
+    public void RecordReply(bool isWrite, TimeSpan duration, int frameBytes)
+    {
+        var durations = isWrite ? Writes : Reads;
+        durations.Record(duration);
+        LatencyTicks.Record(duration.Ticks);
+        ReplySizes.Record(frameBytes);
+        ReplyBytes.Add(sizeof(int) + frameBytes);
     }
 }

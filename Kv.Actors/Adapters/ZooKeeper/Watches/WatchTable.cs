@@ -53,6 +53,9 @@ internal sealed class WatchTable(long maxBytes)
         return true;
     }
 
+    /// <summary>Copies the paths that a watcher watches.</summary>
+    public string[] PathsOf(IWatcher watcher) => _byWatcher.TryGetValue(watcher, out var owned) ? [.. owned.Paths] : [];
+
     /// <summary>Returns the watches that a watcher has on exactly this path.</summary>
     public WatchKinds Find(IWatcher watcher, string path) =>
         (_byPath.GetValueOrDefault(path)?.GetValueOrDefault(watcher) ?? WatchKinds.None)

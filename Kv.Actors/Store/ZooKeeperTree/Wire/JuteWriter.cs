@@ -17,6 +17,12 @@ internal sealed class JuteWriter(int capacity = 256)
     /// <summary>The bytes written. They stay valid until the writer is truncated or cleared.</summary>
     public ReadOnlyMemory<byte> Written => _buffer.AsMemory(0, Length);
 
+    /// <summary>The size of the last complete frame, without its length field.</summary>
+    public int LastFrameBytes { get; private set; }
+
+    /// <summary>The zxid in the last reply header.</summary>
+    public long LastZxid { get; private set; }
+
     public void WriteByte(byte value) => Reserve(1)[0] = value;
 
     public void WriteBool(bool value) => WriteByte(value ? (byte)1 : (byte)0);
@@ -61,6 +67,7 @@ internal sealed class JuteWriter(int capacity = 256)
     /// <summary>Begins a frame with a reply header, and returns its position for <see cref="EndFrame"/>.</summary>
     public int BeginReply(int xid, long zxid, ZooError error = ZooError.None)
     {
+        LastZxid = zxid;
         var start = BeginFrame();
         WriteInt(xid);
         WriteLong(zxid);
@@ -78,7 +85,11 @@ internal sealed class JuteWriter(int capacity = 256)
         return Length - sizeof(int);
     }
 
-    public void EndFrame(int start) => Overwrite(start, Length - start - sizeof(int));
+    public void EndFrame(int start)
+    {
+        LastFrameBytes = Length - start - sizeof(int);
+        Overwrite(start, LastFrameBytes);
+    }
 
     /// <summary>Replaces a number that was written earlier.</summary>
     public void Overwrite(int position, int value) => BinaryPrimitives.WriteInt32BigEndian(_buffer.AsSpan(position), value);
