@@ -31,14 +31,14 @@ internal sealed class WireConnection : IDisposable
     }
 
     /// <summary>Returns the answer to a four-letter word, or the error. A ZooKeeper that is still starting may never answer.</summary>
-    public static async Task<string> AskAsync(int port, string word)
+    public static async Task<string> AskAsync(int port, string word, int timeoutSeconds = 1)
     {
         try
         {
             using var connection = await OpenAsync(port);
             await connection.SendAsync(Encoding.ASCII.GetBytes(word));
             using var reader = new StreamReader(connection._stream);
-            return await reader.ReadToEndAsync().WaitAsync(TimeSpan.FromSeconds(1));
+            return await reader.ReadToEndAsync().WaitAsync(TimeSpan.FromSeconds(timeoutSeconds));
         }
         catch (Exception error) when (error is SocketException or IOException or TimeoutException)
         {

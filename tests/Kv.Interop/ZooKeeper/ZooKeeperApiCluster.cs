@@ -15,6 +15,8 @@ internal sealed class ZooKeeperApiCluster : IAsyncDisposable
         Ports = [.. _members.Select(static _ => FreePorts.Next())];
     }
 
+    public ProcessCluster Members => _members;
+
     /// <summary>The ZooKeeper port of each member.</summary>
     public IReadOnlyList<int> Ports { get; }
 
