@@ -46,7 +46,7 @@ public sealed partial class KvNode : IAsyncDisposable
     private readonly RunningCore _parts;
     private readonly DataDirectory _directory;
     private readonly bool _ownsSystem;
-    private readonly TemporarySnapshots _snapshots;
+    private readonly ClientSnapshots _snapshots;
     private readonly ExtensionHost _extensions;
     private readonly IntegrityFeature _integrity;
     private readonly NodeFeature[] _features;
@@ -58,7 +58,7 @@ public sealed partial class KvNode : IAsyncDisposable
         var disk = StorageExtension.For(system).Disk;
         (_setup, _directory, _ownsSystem) = (setup, directory, plan.OwnsSystem);
         _parts = RunningCore.Create(system, setup, actors, topLevel, _stopping.Token);
-        _snapshots = new TemporarySnapshots(disk, directory.SnapPath, setup.Shared.Executor);
+        _snapshots = new ClientSnapshots(setup.Shared.Executor, setup.Shared.Clock);
         Takeover = new TakeoverReplicator(setup, disk, directory.SnapPath);
         Backup = new BackupFeature(_parts);
         ContinuousBackup = new ContinuousBackupFeature(_parts, _stopping.Token);
@@ -339,17 +339,17 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <param name="cancel">Cancels the call unless the computation has begun.</param>
     public Task<T> HashAsync<T>(Func<T> hash, CancellationToken cancel) => _integrity.Hashes.RunAsync(hash, cancel);
 
-    /// <summary>Writes a state to a bbolt file, which is deleted when the stream is closed. Calls wait while too many such files exist.</summary>
+    /// <summary>Opens a state as a bbolt file, which is produced while it is read. Calls wait while too many snapshots are being opened.</summary>
+    /// <remarks>A read throws an <see cref="IOException"/> if a value is damaged, or if the stream was not read for five minutes.</remarks>
     /// <param name="cancel">Ends the wait.</param>
     /// <param name="root">Returns the state when it is this caller's turn; null for the current one.</param>
-    /// <exception cref="IOException">The disk has too little free space.</exception>
     /// <exception cref="OperationCanceledException">The caller gave up, or the node stopped.</exception>
     public async Task<Stream> OpenSnapshotAsync(CancellationToken cancel, Func<StoreRoot>? root = null)
     {
         root ??= () => PublishedState.Current;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, _stopping.Token);
         // A cluster that is restored from this snapshot must accept writes.
-        return await _snapshots.CreateAsync(() => root() with { Takeover = TakeoverState.None }, either.Token).ConfigureAwait(false);
+        return await _snapshots.OpenAsync(() => root() with { Takeover = TakeoverState.None }, either.Token).ConfigureAwait(false);
     }
 
     /// <summary>

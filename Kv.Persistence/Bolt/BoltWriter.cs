@@ -59,9 +59,24 @@ public sealed class BoltWriter
         _page = new byte[pageSize];
         stream.Write(_page);
         stream.Write(_page);
-        new BoltPageHeader(2, BoltPageKind.Freelist, 0, 0).Write(_page);
-        stream.Write(_page);
+        WriteFreelist();
     }
+
+    /// <summary>Begins a database whose meta pages are known, so that every byte is final when it is written.</summary>
+    /// <param name="stream">Receives the pages in order. The caller may empty it between calls.</param>
+    /// <param name="meta">The <see cref="Meta"/> of a writer that was given the same keys, with values of the same sizes.</param>
+    internal BoltWriter(Stream stream, BoltMeta meta)
+    {
+        _stream = stream;
+        _pageSize = meta.PageSize;
+        _page = new byte[_pageSize];
+        Meta = meta;
+        WriteMetaPages(meta);
+        WriteFreelist();
+    }
+
+    /// <summary>The content of the meta pages; null until they are written.</summary>
+    internal BoltMeta? Meta { get; private set; }
 
     /// <summary>Number of records written so far, over all buckets.</summary>
     public long Records { get; private set; }
@@ -100,7 +115,7 @@ public sealed class BoltWriter
 
     /// <summary>Adds a record whose value the caller writes in place.</summary>
     /// <returns>The value's bytes, zero; to be filled before the next call.</returns>
-    public Span<byte> Reserve(ReadOnlySpan<byte> key, int valueBytes)
+    public Span<byte> Reserve(scoped ReadOnlySpan<byte> key, int valueBytes)
     {
         if (_bucket is null)
         {
@@ -155,19 +170,39 @@ public sealed class BoltWriter
         }
 
         var top = WriteTree();
-        _stream.Position = _start;
+        var meta = new BoltMeta(_pageSize, top, 0, 2, _nextPage, 0);
+        if (Meta is null)
+        {
+            Meta = meta;
+            _stream.Position = _start;
+            WriteMetaPages(meta);
+            _stream.Position = _start + Bytes;
+        }
+        else if (Meta != meta)
+        {
+            throw new InvalidOperationException($"the database began with {Meta}, but its records need {meta}");
+        }
+    }
+
+    private void WriteMetaPages(BoltMeta meta)
+    {
         for (var id = 0UL; id < 2; id++)
         {
             Array.Clear(_page);
             new BoltPageHeader(id, BoltPageKind.Meta, 0, 0).Write(_page);
-            new BoltMeta(_pageSize, top, 0, 2, _nextPage, id).Write(_page.AsSpan(BoltPageHeader.Bytes));
+            (meta with { Transaction = id }).Write(_page.AsSpan(BoltPageHeader.Bytes));
             _stream.Write(_page, 0, _pageSize);
         }
-
-        _stream.Position = _start + Bytes;
     }
 
-    private Span<byte> AddLeaf(uint flags, ReadOnlySpan<byte> key, int valueBytes)
+    private void WriteFreelist()
+    {
+        Array.Clear(_page);
+        new BoltPageHeader(2, BoltPageKind.Freelist, 0, 0).Write(_page);
+        _stream.Write(_page, 0, _pageSize);
+    }
+
+    private Span<byte> AddLeaf(uint flags, scoped ReadOnlySpan<byte> key, int valueBytes)
     {
         var leaf = LevelAt(0);
         if (leaf.Count > 0 && leaf.BytesWith(key.Length + valueBytes) > LeafBytes)
@@ -258,7 +293,7 @@ public sealed class BoltWriter
 
         public byte[] FirstKey() => _data[.._elements[0].KeyBytes];
 
-        public Span<byte> Add(ReadOnlySpan<byte> key, int valueBytes, ulong flagsOrChild)
+        public Span<byte> Add(scoped ReadOnlySpan<byte> key, int valueBytes, ulong flagsOrChild)
         {
             var needed = _dataBytes + (long)key.Length + valueBytes;
             if (needed > Array.MaxLength - 65536)

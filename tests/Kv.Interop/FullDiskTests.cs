@@ -57,6 +57,24 @@ public sealed partial class FullDiskTests : IDisposable
         Assert.Equal(string.Concat(Enumerable.Range(0, NewKeys).Select(static key => $"new{key}\n{_value}\n")), await CtlAsync(member, "get", "", "--prefix"));
     }
 
+    [InteropFact("etcdctl", "small-disk")]
+    public async Task A_snapshot_is_saved_from_a_full_volume_and_can_be_restored()
+    {
+        var mount = Directory.CreateDirectory(Path.Combine(_folder, "disk")).FullName;
+        var hocon = Path.Combine(_folder, "small.conf");
+        var saved = Path.Combine(_folder, "saved.db");
+        await File.WriteAllLinesAsync(hocon, ["kv.store.value-memory-bytes = 0", "kv.persistence.journal.segment-bytes = 24MiB"]);
+        await using var disk = await SmallDisk.MountAsync(mount, megabytes: 128);
+        await using var member = await KvServer.StartUnderAsync(disk.Launcher, "--data-dir", $"{mount}/data", $"--hocon={hocon}");
+        await PutAsync(member, "new", NewKeys);
+        await CtlAsync(member, "defrag");
+        disk.Fill();
+
+        await CtlAsync(member, "snapshot", "save", saved);
+        await using var restored = await KvServer.StartAsync($"--restore-from={saved}");
+        Assert.Equal(await CtlAsync(member, "get", "", "--prefix"), await CtlAsync(restored, "get", "", "--prefix"));
+    }
+
     private static async Task PutAsync(KvServer member, string prefix, int keys)
     {
         for (var key = 0; key < keys; key++)

@@ -24,13 +24,12 @@ internal static class LogReserve
     /// <summary>Throws unless the disk has room for another copy.</summary>
     /// <param name="directory">The copy's directory.</param>
     /// <param name="copyBytes">Size of the copy.</param>
-    /// <param name="missingBytes">The bytes that copies in progress have yet to write.</param>
     /// <param name="isForMember">Whether a member needs the copy to continue. Half of the free space is then enough for the log.</param>
     /// <exception cref="IOException">The disk has too little free space.</exception>
-    public static void Check(IDisk disk, string directory, long copyBytes, long missingBytes = 0, bool isForMember = false)
+    public static void Check(IDisk disk, string directory, long copyBytes, bool isForMember = false)
     {
         var space = disk.Space(directory);
-        var free = space.FreeBytes - missingBytes;
+        var free = space.FreeBytes;
         var reserved = BytesOn(space);
         reserved = isForMember ? Math.Min(reserved, free / 2) : reserved;
         if (free - copyBytes < reserved)

@@ -57,6 +57,14 @@ public static class EtcdSchema
         ArgumentNullException.ThrowIfNull(root);
         ArgumentNullException.ThrowIfNull(metadata);
         ArgumentNullException.ThrowIfNull(sink);
+        WriteBeforeKeys(metadata, sink);
+        WriteKeys(records ?? root.Records(), sink);
+        WriteAfterKeys(root, metadata, sink);
+    }
+
+    /// <summary>Writes the buckets that precede <see cref="KeyBucket"/>.</summary>
+    internal static void WriteBeforeKeys(EtcdMetadata metadata, IBucketSink sink)
+    {
         WriteBucket(sink, "alarm"u8, metadata.Alarms.Select(alarm => (alarm.ToByteArray(), Array.Empty<byte>())));
         WriteBucket(
             sink, "auth"u8,
@@ -70,7 +78,11 @@ public static class EtcdSchema
             ("kvactorsLineage", metadata.Lineage.ToJson()),
             ("kvactorsTakeover", metadata.TakeoverJson),
             ("kvactorsTenants", metadata.Tenants.ToJson())));
-        WriteKeys(records ?? root.Records(), sink);
+    }
+
+    /// <summary>Writes the buckets that follow <see cref="KeyBucket"/>.</summary>
+    internal static void WriteAfterKeys(MvccRoot root, EtcdMetadata metadata, IBucketSink sink)
+    {
         WriteBucket(sink, "lease"u8, metadata.Leases.Select(lease => (BigEndian((ulong)lease.Id.Value), LeaseMessage(lease))));
         WriteBucket(sink, "members"u8, metadata.Members.Select(member => (Hex(member.Id), Encoding.UTF8.GetBytes(member.Json))));
         WriteBucket(

@@ -45,15 +45,15 @@ public sealed class FullDiskTests : IDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_or_a_checkpoint_that_finds_no_room_fails_alone()
+    public async Task A_snapshot_needs_no_room_and_a_checkpoint_that_finds_none_fails_alone()
     {
         var disk = new FullDisk();
         await using var node = await KvNodeTests.StartAsync(_dir, disk: disk);
         await KvNodeTests.PutAsync(node, "a", "1");
         disk.IsFullFor = static path => path.Contains("/snap/", StringComparison.Ordinal);
         disk.IsFull = true;
-        await Assert.ThrowsAsync<DiskFullException>(() => node.OpenSnapshotAsync(CancellationToken.None).WaitAsync(PatientTestKit.Patience));
-        Assert.Empty(Directory.GetFiles(Path.Combine(_dir, "member", "snap"), "stream-*"));
+        await using var snapshot = await node.OpenSnapshotAsync(CancellationToken.None).WaitAsync(PatientTestKit.Patience);
+        await snapshot.ReadExactlyAsync(new byte[snapshot.Length], TestContext.Current.CancellationToken);
         await Assert.ThrowsAsync<IOException>(() => node.CheckpointAsync(CancellationToken.None).WaitAsync(PatientTestKit.Patience));
         await KvNodeTests.PutAsync(node, "b", "2");
         disk.IsFull = false;

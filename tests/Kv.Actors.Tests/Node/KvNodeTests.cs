@@ -348,18 +348,14 @@ public sealed class KvNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_file_is_deleted_with_its_stream_or_at_the_next_start_after_a_crash()
+    public async Task A_snapshot_has_no_file_and_that_of_an_earlier_release_is_deleted_at_the_start()
     {
         Directory.CreateDirectory(SnapDir);
         await using (var node = await StartAsync(_dir))
         {
             await PutAsync(node, "a", "1");
-            await using (var snapshot = await node.OpenSnapshotAsync(CancellationToken.None))
-            {
-                Assert.Equal(0, snapshot.Length % 4096);
-                Assert.Equal(["stream-0000000000000001.db.tmp"], Directory.GetFiles(SnapDir, "stream-*").Select(Path.GetFileName));
-            }
-
+            await using var snapshot = await node.OpenSnapshotAsync(CancellationToken.None);
+            Assert.Equal(0, snapshot.Length % 4096);
             Assert.Empty(Directory.GetFiles(SnapDir, "stream-*"));
         }
 

@@ -119,7 +119,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         while (left > 0)
         {
             var chunk = new byte[Math.Min(SnapshotChunkBytes, left)];
-            await snapshot.ReadExactlyAsync(chunk, context.CancellationToken).ConfigureAwait(false);
+            await ReadSnapshotAsync(snapshot, chunk, context.CancellationToken).ConfigureAwait(false);
             left -= chunk.Length;
             hash.AppendData(chunk);
             await responseStream.WriteAsync(new SnapshotResponse
@@ -152,6 +152,14 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             throw ErrorMap.Exception(KvError.Stopped);
+        }
+    }
+
+    private static async ValueTask ReadSnapshotAsync(Stream snapshot, Memory<byte> chunk, CancellationToken cancel)
+    {
+        try
+        {
+            await snapshot.ReadExactlyAsync(chunk, cancel).ConfigureAwait(false);
         }
         catch (IOException failed)
         {
