@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Kv.Actors.State;
 using Kv.Persistence.Bolt;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -70,6 +71,39 @@ public sealed class BumpedRestoreTests : IDisposable
             }
         }
     }
+
+    [InteropFact("etcdctl", "etcd")]
+    public async Task A_snapshot_and_a_backup_before_the_next_write_have_the_raised_revision()
+    {
+        var saved = Path.Combine(_scratch, "saved.db");
+        var bumped = Path.Combine(_scratch, "bumped.db");
+        var backups = Directory.CreateDirectory(Path.Combine(_scratch, "backups")).FullName;
+        await using var origin = await KvServer.StartAsync();
+        await Ctl(origin, "put", "a", "v");
+        await Ctl(origin, "snapshot", "save", saved);
+        BumpRevision(saved, bumped, last: 2);
+
+        await using var member = KvServer.Prepare("m", $"--backup-dir={backups}", "--backup-interval=1s", "--backup-keep=0");
+        await RestoreAsync(member, bumped);
+        await member.LaunchAsync();
+        await Ctl(member, "snapshot", "save", saved);
+        await Eventually.HoldsAsync(() => Directory.GetFiles(backups, "*.db").Length > 0);
+        foreach (var file in Directory.GetFiles(backups, "*.db").Prepend(saved))
+        {
+            Assert.Contains("\"revision\":10002", await Ctl(member, "snapshot", "status", file, "-w", "json"), StringComparison.Ordinal);
+        }
+
+        await using var etcd = KvServer.Prepare("e", "--election-timeout=500");
+        etcd.Build = KvServer.Etcd;
+        await RestoreAsync(etcd, saved);
+        await etcd.LaunchAsync();
+        Assert.Equal("a\nv\n", await Ctl(etcd, "get", "", "--from-key"));
+        Assert.Contains("\"revision\":10003", await Ctl(etcd, "put", "new", "v", "-w", "json"), StringComparison.Ordinal);
+    }
+
+    private static Task<string> RestoreAsync(KvServer member, string file) => Ctl(
+        member, "snapshot", "restore", file, "--skip-hash-check", $"--data-dir={member.DataDir}", $"--name={member.Name}",
+        $"--initial-cluster={member.Name}={member.PeerUrl}", $"--initial-advertise-peer-urls={member.PeerUrl}");
 
     /// <summary>Modifies a snapshot as etcdutl does: adds an empty record at the new revision and schedules a compaction at that revision.</summary>
     private static void BumpRevision(string from, string to, long last)

@@ -57,7 +57,7 @@ internal sealed class SalvagedSnapshot
 
         var writer = new BoltWriter(target);
         var records = _root.Kv.Records().Where(record => !leftOut.Contains(record.Revision));
-        EtcdSchema.Write(_root.Kv.CompactedTo(CompactRevision), EtcdMetadataMapper.From(_root), new BoltBucketSink(writer), records);
+        new ExportedDatabase(_root.Kv.CompactedTo(CompactRevision), EtcdMetadataMapper.From(_root), records).WriteTo(writer);
         writer.Finish();
     }
 }

@@ -86,7 +86,7 @@ internal sealed class RebuiltState : IDisposable
     /// <summary>Writes the state in the format of <c>etcdctl snapshot save</c>.</summary>
     /// <param name="path">The file, which must not exist.</param>
     public void Export(IDisk disk, string path, CancellationToken cancel = default) => CheckpointFile.WriteDatabase(
-        disk, path, writer => EtcdSchema.Write(Root.Kv, EtcdMetadataMapper.From(Root), new BoltBucketSink(writer)),
+        disk, path, ExportedDatabase.Of(Root).WriteTo,
         file =>
         {
             cancel.ThrowIfCancellationRequested();

@@ -179,7 +179,7 @@ internal sealed class BackupWriter
                 writer =>
                 {
                     isCreated = true;
-                    EtcdSchema.Write(state.Kv, EtcdMetadataMapper.From(state), new BoltBucketSink(writer));
+                    ExportedDatabase.Of(state).WriteTo(writer);
                     records = writer.Records;
                 },
                 file =>
