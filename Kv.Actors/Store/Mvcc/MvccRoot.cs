@@ -49,7 +49,7 @@ public sealed class MvccRoot : IKvReader
 
     /// <inheritdoc/>
     public Outcome<RangeResult> Range(in RangeQuery query) =>
-        IsPartial ? KvError.TakeoverCopying : RangeReader.Read(_tree, CurrentRevision, CompactRevision, query);
+        IsPartial ? KvError.TakeoverCopying : RangeReader.Read(_tree, CurrentRevision, CompactRevision, query, History);
 
     /// <inheritdoc/>
     public KeyVersion? Find(KeyRange range, Func<KeyVersion, bool> test) => RangeReader.Find(_tree, range, test);

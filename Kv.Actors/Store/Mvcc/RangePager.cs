@@ -14,7 +14,7 @@ public sealed class RangePager
     private readonly RangeQuery _query;
     private readonly long _aimBytes;
     private readonly long _revision;
-    private KeyRange _rest;
+    private readonly IEnumerator<KeyVersion> _versions;
     private long _left;
     private long _sent;
     private long _chunkKeys = FirstChunkKeys;
@@ -25,11 +25,11 @@ public sealed class RangePager
         _query = query;
         _aimBytes = aimBytes;
         _revision = query.Revision <= 0 ? root.CurrentRevision : query.Revision;
-        _rest = query.Keys;
+        _versions = root.LiveAt(query.Keys, _revision).GetEnumerator();
         _left = query.Limit > 0 ? query.Limit : long.MaxValue;
     }
 
-    /// <summary>Number of keys in the whole range at the revision read, known after the last chunk.</summary>
+    /// <summary>Number of keys in the whole range at the revision read, known after the first chunk.</summary>
     public long Count { get; private set; }
 
     /// <summary>Whether the limit has truncated the range, known after the last chunk.</summary>
@@ -76,33 +76,25 @@ public sealed class RangePager
             throw new InvalidOperationException("range stream read past its last chunk");
         }
 
-        var query = _query with
+        if (_sent == 0)
         {
-            Keys = _rest,
-            Revision = _revision,
-            Limit = Math.Min(_chunkKeys, _left),
-            Order = RangeOrder.None,
-            Target = RangeTarget.Key,       // without an order, a stream ignores the target: chunks follow key order
-        };
-        var chunk = _root.Range(query).Value
-            ?? throw new InvalidOperationException($"revision {_revision} left root {_root.CurrentRevision} while it was read");
-        var kvs = chunk.Kvs;
-        _left -= kvs.Length;
-        if (!chunk.More || _left == 0)
+            Count = _root.Range(_query with { CountOnly = true }).Value!.Count;        // Begin has checked the revision
+            _left = Math.Min(_left, Count);
+        }
+
+        var rest = Count - _sent;
+        var kvs = new KeyVersion[Math.Min(_chunkKeys, _left)];
+        for (var i = 0; i < kvs.Length; i++)
         {
-            IsDone = true;
-            More = chunk.More;
-            Count = _sent + chunk.Count;
-            return chunk;
+            kvs[i] = _versions.MoveNext() ? _versions.Current : throw new InvalidOperationException($"a range of {Count} keys ended after {_sent + i}");
         }
 
         _sent += kvs.Length;
-        var last = kvs[^1].Key;
-        var next = new byte[last.Length + 1];
-        last.CopyTo(next, 0);
-        _rest = new KeyRange(next, _rest.End);
+        _left -= kvs.Length;
+        IsDone = _left == 0;
+        More = IsDone && _sent < Count;
         Resize(kvs);
-        return chunk;
+        return new RangeResult(kvs, kvs.Length, rest, more: _sent < Count, _root.CurrentRevision);
     }
 
     private void Resize(ReadOnlySpan<KeyVersion> kvs)

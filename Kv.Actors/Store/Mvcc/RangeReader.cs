@@ -4,13 +4,17 @@ namespace Kv.Actors.Mvcc;
 
 /// <summary>Executes range queries on a tree.</summary>
 /// <remarks>
-/// At the newest revision a count is O(log n) and a limited list costs what it returns, forwards and backwards. At an older
-/// revision every key of the range is read, because the tree only counts currently live keys. Sorting by anything but the key, and
-/// bounds on revisions, fetch the whole range first. Source: docs/reference/semantics/kv.md §3.
+/// At the newest revision a count is O(log n) and a limited list costs what it returns, forwards and backwards. The tree only counts currently
+/// live keys, so at an older revision a count also reads the later changes, or every key of the range if that is cheaper. Sorting by anything but
+/// the key, and bounds on revisions, fetch the whole range first. Source: docs/reference/semantics/kv.md §3.
 /// </remarks>
 internal static class RangeReader
 {
-    internal static Outcome<RangeResult> Read(KeyNode root, long current, long compact, in RangeQuery query)
+    /// <summary>About how many keys a scan visits in the time of one lookup.</summary>
+    private const int KeysPerLookup = 32;
+
+    /// <summary>Executes a query. <paramref name="history"/> has the tree's changes; it is null inside a transaction that writes.</summary>
+    internal static Outcome<RangeResult> Read(KeyNode root, long current, long compact, in RangeQuery query, History? history = null)
     {
         var revision = query.Revision <= 0 ? current : query.Revision;
         if (revision > current)
@@ -30,7 +34,7 @@ internal static class RangeReader
 
         if (query.CountOnly)
         {
-            var all = revision == current ? CountLive(root, query.Keys) : CountAt(root, query.Keys, revision);
+            var all = revision == current ? CountLive(root, query.Keys) : CountAt(root, query.Keys, revision, history);
             return new RangeResult([], 0, all, more: false, current);
         }
 
@@ -52,7 +56,8 @@ internal static class RangeReader
         }
         else
         {
-            (kvs, length, count) = TakeAt(root, query.Keys, revision, want);
+            (kvs, length) = TakeAt(root, query.Keys, revision, want);
+            count = length < want ? length : CountAt(root, query.Keys, revision, history);
         }
 
         if (query.HasBounds)
@@ -106,9 +111,19 @@ internal static class RangeReader
         return end - KeyTree.LiveBelow(root, range.Key);
     }
 
-    /// <summary>Counts the live keys of a range at a revision. O(keys).</summary>
-    internal static long CountAt(KeyNode root, KeyRange range, long revision)
+    /// <summary>Counts the live keys of a range at a revision. At most O(keys).</summary>
+    private static long CountAt(KeyNode root, KeyRange range, long revision, History? history)
     {
+        if (history is { } changes)
+        {
+            var live = CountLive(root, range);
+            var laterChanges = changes.Count - changes.IndexOf(revision + 1);
+            if (laterChanges <= live / KeysPerLookup)
+            {
+                return live - GrowthSince(root, range, revision, changes);
+            }
+        }
+
         var count = 0L;
         var cursor = new KeyCursor(root, range);
         while (cursor.MoveNext())
@@ -120,6 +135,29 @@ internal static class RangeReader
         }
 
         return count;
+    }
+
+    /// <summary>Returns by how many live keys a range has grown since a revision. O(log n) for each later change.</summary>
+    private static long GrowthSince(KeyNode root, KeyRange range, long revision, History changes)
+    {
+        var growth = 0L;
+        for (var i = changes.IndexOf(revision + 1); i < changes.Count; i++)
+        {
+            var change = changes[i];
+            if (!range.Contains(change.Key))
+            {
+                continue;
+            }
+
+            var slot = KeyTree.Find(root, change.Key)!;        // no compaction has reached this change
+            if (KeySlot.Newest(slot).Revision == change.Revision)
+            {
+                growth += change.IsTombstone ? 0 : 1;
+                growth -= KeySlot.LiveAt(slot, revision) is null ? 0 : 1;
+            }
+        }
+
+        return growth;
     }
 
     /// <summary>Counts the keys that <see cref="Read"/> visits for a query, including deleted ones. O(keys).</summary>
@@ -210,32 +248,27 @@ internal static class RangeReader
         return length;
     }
 
-    private static (KeyVersion[] Kvs, int Length, long Count) TakeAt(KeyNode root, KeyRange range, long revision, long want)
+    private static (KeyVersion[] Kvs, int Length) TakeAt(KeyNode root, KeyRange range, long revision, long want)
     {
         var kvs = new KeyVersion[16];
         var length = 0;
-        var count = 0L;
         var cursor = new KeyCursor(root, range);
-        while (cursor.MoveNext())
+        while (length < want && cursor.MoveNext())
         {
             if (KeySlot.LiveAt(cursor.Slot, revision) is not { } version)
             {
                 continue;
             }
 
-            count++;
-            if (length < want)
+            if (length == kvs.Length)
             {
-                if (length == kvs.Length)
-                {
-                    Array.Resize(ref kvs, length * 2);
-                }
-
-                kvs[length++] = version;
+                Array.Resize(ref kvs, length * 2);
             }
+
+            kvs[length++] = version;
         }
 
-        return (kvs, length, count);
+        return (kvs, length);
     }
 
     private static int Filter(KeyVersion[] kvs, int length, in RangeQuery query)
