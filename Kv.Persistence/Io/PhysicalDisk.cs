@@ -326,6 +326,23 @@ public sealed partial class PhysicalDisk : IDisk
             }
         }
 
+        public void Prefetch(long offset, int bytes)
+        {
+            const int WillNeed = 3, DefaultReadAheadBytes = 128 << 10;
+            if (!OperatingSystem.IsLinux())
+            {
+                return;
+            }
+
+            // Linux shortens a request to the device's read-ahead or its largest transfer, so further requests cover the rest. They skip cached pages.
+            // Errors are left to the read that follows.
+            _ = Advise(handle, offset, bytes, WillNeed);
+            for (var done = DefaultReadAheadBytes; done < bytes; done += DefaultReadAheadBytes)
+            {
+                _ = Advise(handle, offset + done, Math.Min(DefaultReadAheadBytes, bytes - done), WillNeed);
+            }
+        }
+
         public void Allocate(long bytes)
         {
             if (OperatingSystem.IsLinux())

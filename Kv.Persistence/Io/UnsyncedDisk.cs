@@ -71,6 +71,8 @@ public class UnsyncedDisk(IDisk disk) : IDisk
 
         public void DropCache() => file.DropCache();
 
+        public void Prefetch(long offset, int bytes) => file.Prefetch(offset, bytes);
+
         public void Dispose() => file.Dispose();
     }
 }

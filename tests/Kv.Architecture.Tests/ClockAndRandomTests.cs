@@ -47,6 +47,7 @@ public partial class ClockAndRandomTests
         ["Kv.Actors/Adapters/Shared/StoreClient.cs"] = (["Task.Delay"], "the one place where adapters wait, by the clock that it is given"),
         ["Kv.Actors/Common/Metrics/EtcdCompatibilityMetrics.cs"] = (["ThreadPool"], "the runtime's own figures, read when somebody asks"),
         ["Kv.Actors/Common/Metrics/MetricsProcess.cs"] = (["File", "DateTime", "ThreadPool"], "the process's own figures, read from /proc when somebody asks"),
+        ["Kv.Actors/Common/Model/ValuePrefetch.cs"] = (["Environment.TickCount64"], "paces hints to the page cache, which a simulated disk ignores"),
         ["Kv.Actors/Common/Metrics/MetricsInstruments.cs"] = (["Stopwatch"], "turns ticks that a caller took into seconds; it takes none"),
     };
 

@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 
 namespace Kv.Actors.Adapters.V2;
@@ -89,7 +90,9 @@ internal sealed class V2Tree(MvccRoot kv)
         var path = directory.Path.TrimEnd('/');
         var below = path + "/";
         var parents = new Dictionary<string, V2Node> { [directory.Path] = directory with { Nodes = [] } };
-        foreach (var version in kv.Range(new RangeQuery(V2Keys.Below(path))).Value!.Kvs)
+        var versions = kv.Range(new RangeQuery(V2Keys.Below(path))).Value!.Kvs;
+        ValuePrefetch.Begin(versions);
+        foreach (var version in versions)
         {
             var node = V2Keys.ReadNode(version);               // a directory's key sorts before those of its children
             if (!V2Node.IsHidden(node.Path, below) && parents.TryGetValue(ParentOf(node.Path), out var parent))

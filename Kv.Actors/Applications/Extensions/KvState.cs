@@ -39,6 +39,7 @@ public sealed class KvState
     private KvEntry[] Read(in RangeQuery query)
     {
         var found = _root.Range(query).Value!.Kvs;             // the newest revision of a root is never compacted
+        ValuePrefetch.Begin(found);
         var entries = new KvEntry[found.Length];
         for (var i = 0; i < entries.Length; i++)
         {

@@ -60,6 +60,11 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
             throw Failure(found.Error);
         }
 
+        if (!query.KeysOnly)
+        {
+            ValuePrefetch.Begin(found.Value.Kvs);
+        }
+
         var entries = new EventStoreEntry[found.Value.Kvs.Length];
         for (var i = 0; i < entries.Length; i++)
         {

@@ -18,6 +18,9 @@ internal abstract class ValueFile
     /// <summary>The path by which the file was opened; it may be gone by now.</summary>
     internal abstract string Path { get; }
 
+    /// <summary>The blocks that lists have recently read from.</summary>
+    internal ListedBlocks Listed { get; } = new();
+
     /// <summary>Offset in the file at which a window begins.</summary>
     internal static long StartOf(ValueFile[] window) => (long)(window.Length - 1) << WindowBits;
 
@@ -49,6 +52,12 @@ internal abstract class ValueFile
 
     /// <summary>Whether the value of a version in this file is known to be lost. It reads nothing.</summary>
     internal virtual bool HasLost(KeyVersion version) => false;
+
+    /// <summary>Starts to read a part of the file into the page cache.</summary>
+    internal virtual void Prefetch(long offset, int bytes)
+    {
+        // Only a file on a disk has a cache.
+    }
 
     private ValueFile[] AddWindows(int last)
     {

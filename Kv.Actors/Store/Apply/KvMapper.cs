@@ -86,6 +86,11 @@ public static class KvMapper
             Count = result.Count,
             More = result.More,
         };
+        if (!keysOnly)
+        {
+            ValuePrefetch.Begin(result.Kvs);
+        }
+
         response.Kvs.Capacity = result.Kvs.Length;
         foreach (var kv in result.Kvs)
         {

@@ -13,7 +13,13 @@ internal static class VerifiedRange
         try
         {
             var found = keys.Range(query);
-            if (found.Ok && !keysOnly && query.Revision > 0)
+            if (!found.Ok || keysOnly)
+            {
+                return found;
+            }
+
+            ValuePrefetch.Begin(found.Value.Kvs);
+            if (query.Revision > 0)
             {
                 ReadSuperseded(keys, found.Value.Kvs);
             }

@@ -12,6 +12,9 @@ internal sealed class CheckpointValues(IDiskFile file, Action<Exception> failed)
     internal override string Path => file.Path;
 
     /// <inheritdoc/>
+    internal override void Prefetch(long offset, int bytes) => file.Prefetch(offset, bytes);
+
+    /// <inheritdoc/>
     internal override void Read(Span<byte> target, long offset, uint checksum)
     {
         try

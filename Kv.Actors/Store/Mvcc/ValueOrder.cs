@@ -17,6 +17,7 @@ internal static class ValueOrder
     /// <param name="maxBytes">Memory for these first bytes; at least one byte of each value is kept.</param>
     public static void Sort(Span<KeyVersion> kvs, bool descend, int maxBytes = MaxBytes)
     {
+        ValuePrefetch.Begin(kvs);
         var most = Math.Max(1, maxBytes / Math.Max(1, kvs.Length));
         var entries = new Entry[kvs.Length];
         for (var i = 0; i < kvs.Length; i++)

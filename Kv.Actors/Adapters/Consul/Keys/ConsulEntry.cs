@@ -37,6 +37,8 @@ internal sealed record ConsulEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemo
         }
 
         var metas = Range(kv, new KeyRange(MetaKeyOf(values[0]), [.. MetaKeyOf(values[^1]), 0]));
+        ValuePrefetch.Begin(values);
+        ValuePrefetch.Begin(metas);
         var (list, next) = (new List<ConsulEntry>(values.Length), 0);
         foreach (var value in values)
         {
