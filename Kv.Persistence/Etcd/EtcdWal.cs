@@ -30,6 +30,7 @@ public sealed class EtcdWal
     private const int Metadata = 1, Entry = 2, State = 3, Crc = 4, Snapshot = 5;
     private readonly List<EtcdEntry> _entries = [];
     private readonly List<ReadOnlyMemory<byte>> _addedMembers = [];
+    private readonly Dictionary<ulong, byte[]> _confChanges = [];
     private bool _hasMetadata;
     private uint _crc;
 
@@ -60,6 +61,9 @@ public sealed class EtcdWal
 
     /// <summary>The members' records, as JSON, in the log's membership entries. In a restored directory these are the members of the new cluster.</summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> AddedMembers => _addedMembers;
+
+    /// <summary>Returns the message of one of the <see cref="Entries"/> that change the membership.</summary>
+    internal ReadOnlySpan<byte> ConfChangeOf(EtcdEntry entry) => _confChanges.GetValueOrDefault(entry.Index);
 
     /// <summary>Whether <paramref name="name"/> is the name of a file of etcd's log.</summary>
     public static bool IsSegment(string name)
@@ -118,7 +122,7 @@ public sealed class EtcdWal
     {
         ulong type = 0, crc = 0;
         ReadOnlySpan<byte> data = default;
-        var fields = new Fields(record);
+        var fields = new MessageFields(record);
         while (fields.Next())
         {
             switch (fields.Number)
@@ -149,15 +153,16 @@ public sealed class EtcdWal
     {
         Span<ulong> numbers = stackalloc ulong[4];
         var isRequest = false;
-        var fields = new Fields(data);
+        var fields = new MessageFields(data);
         while (fields.Next())
         {
             if (type == Entry && fields.Number == 4)
             {
                 isRequest = IsRequest(fields.Bytes);
-                if (numbers[1] != 0)                           // the entry's type comes before its data
+                if (numbers[1] != 0)                           // the entry's type and index come before its data
                 {
                     KeepMember(fields.Bytes);
+                    _confChanges[numbers[3]] = fields.Bytes.ToArray();
                 }
             }
             else if (fields.Number is >= 1 and <= 3)
@@ -193,7 +198,7 @@ public sealed class EtcdWal
     /// <summary>Keeps the record in a membership change: message { 1 id  2 type  3 node  4 record }.</summary>
     private void KeepMember(ReadOnlySpan<byte> change)
     {
-        var fields = new Fields(change);
+        var fields = new MessageFields(change);
         while (fields.Next())
         {
             if (fields.Number == 4 && !fields.Bytes.IsEmpty)
@@ -208,7 +213,7 @@ public sealed class EtcdWal
     private static bool IsRequest(ReadOnlySpan<byte> data)
     {
         var hasBody = false;
-        var fields = new Fields(data);
+        var fields = new MessageFields(data);
         while (fields.Next())
         {
             if (fields.Number == 2)
@@ -220,64 +225,5 @@ public sealed class EtcdWal
         }
 
         return hasBody || fields.IsBad;                        // an unreadable entry is not assumed to be harmless
-    }
-
-    /// <summary>Reads the fields of a protobuf message, as numbers or raw bytes.</summary>
-    private ref struct Fields(ReadOnlySpan<byte> message)
-    {
-        private ReadOnlySpan<byte> _rest = message;
-
-        public int Number { get; private set; }
-
-        public ulong Value { get; private set; }
-
-        public ReadOnlySpan<byte> Bytes { get; private set; }
-
-        public bool IsBad { get; private set; }
-
-        public bool Next()
-        {
-            if (_rest.IsEmpty || IsBad)
-            {
-                return false;
-            }
-
-            var tag = Varint();
-            Number = (int)(tag >> 3);
-            Value = 0;
-            Bytes = default;
-            switch (tag & 7)
-            {
-                case 0:
-                    Value = Varint();
-                    break;
-                case 2 when Varint() is var length && length <= (ulong)_rest.Length:
-                    Bytes = _rest[..(int)length];
-                    _rest = _rest[(int)length..];
-                    break;
-                default:
-                    IsBad = true;
-                    break;
-            }
-
-            return !IsBad;
-        }
-
-        private ulong Varint()
-        {
-            var value = 0UL;
-            for (var i = 0; i < 10 && i < _rest.Length; i++)
-            {
-                value |= (ulong)(_rest[i] & 0x7f) << (7 * i);
-                if (_rest[i] < 0x80)
-                {
-                    _rest = _rest[(i + 1)..];
-                    return value;
-                }
-            }
-
-            IsBad = true;
-            return 0;
-        }
     }
 }

@@ -51,8 +51,14 @@ internal static class EtcdDataMigration
             var metadata = EtcdSchema.ReadMetadata(source);
             // `etcdctl snapshot restore` writes a log with only membership entries. The database then still lists the members of the saved cluster.
             var isRestored = wal.Entries.All(static entry => entry.IsConfChange);
-            Check(path, wal, metadata, isRestored);
-            var members = isRestored ? wal.AddedMembers.Select(static json => ClusterMember.FromJson(json.Span)) : EtcdMetadataMapper.MembersOf(metadata).All;
+            if (!isRestored)
+            {
+                CheckIsAlone(disk, path, wal, metadata);
+                source = new SingleMemberDatabase(source, wal.NodeId);
+            }
+
+            CheckIsApplied(path, wal, metadata);
+            var members = isRestored ? wal.AddedMembers.Select(static json => ClusterMember.FromJson(json.Span)) : EtcdMetadataMapper.MembersIn(source).All;
             var identity = new MemberIdentity(new NodeId(wal.NodeId), new ClusterId(wal.ClusterId), [.. members.OrderBy(static member => member.Id.Value)], []);
             if (!identity.InitialMembers.Any(member => member.Id == identity.Member))
             {
@@ -88,14 +94,33 @@ internal static class EtcdDataMigration
         }
     }
 
-    private static void Check(string path, EtcdWal wal, EtcdMetadata metadata, bool isRestored)
+    /// <summary>
+    /// Counts the members that both the database and Raft have. The database may list those of a cluster that it was restored from, and the log has
+    /// additions that etcd rejected.
+    /// </summary>
+    private static void CheckIsAlone(IDisk disk, string path, EtcdWal wal, EtcdMetadata metadata)
     {
-        if (!isRestored && metadata.Members.Count > 1)
+        if (metadata.Members.Count <= 1)
         {
-            throw Refused(path, $"it belongs to a cluster of {metadata.Members.Count} members that has run: "
+            return;
+        }
+
+        var members = EtcdRaftMembers.Read(disk, $"{path}/member/snap", wal);
+        members.IntersectWith(metadata.Members.Select(static member => member.Id));
+        if (members.Count > 1)
+        {
+            throw Refused(path, $"it belongs to a cluster of {members.Count} members that has run: "
                 + "save a snapshot with \"etcdctl snapshot save\" and restore it for each member");
         }
 
+        if (!members.Contains(wal.NodeId))
+        {
+            throw Refused(path, $"its log belongs to member {new NodeId(wal.NodeId)}, which is not among its members");
+        }
+    }
+
+    private static void CheckIsApplied(string path, EtcdWal wal, EtcdMetadata metadata)
+    {
         var lost = wal.Entries.Where(entry => entry.Index > metadata.ConsistentIndex && entry.IsRequest).ToList();
         if (lost.Count > 0)
         {

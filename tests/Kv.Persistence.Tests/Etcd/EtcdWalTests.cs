@@ -10,6 +10,7 @@ public sealed class EtcdWalTests
 {
     private const string Segment = "/wal/0000000000000000-0000000000000000.wal";
     private const string Second = "/wal/0000000000000001-0000000000000004.wal";
+    private const string SnapshotFile = "/snap/0000000000000001-0000000000000001.snap";
 
     [Fact]
     public void A_log_yields_its_identity_its_state_and_its_entries()
@@ -87,6 +88,26 @@ public sealed class EtcdWalTests
         }
     }
 
+    [Theory]
+    [InlineData(1, new ulong[] { 7, 8, 9 })]
+    [InlineData(2, new ulong[] { 7, 9 })]
+    public void Raft_s_members_are_those_of_the_snapshot_with_all_additions_and_the_committed_removals(ulong commit, ulong[] expected)
+    {
+        byte[] snapshot = [0x12, 6, 0x0a, 4, 0x08, 7, 0x10, 8];                        // voter 7, learner 8
+        byte[] file = [0x08, .. Builder.Varint(Crc32C.Compute(snapshot)), 0x12, (byte)snapshot.Length, .. snapshot];
+        var wal = Read((Segment, new Builder().Restored().Change(2, type: 1, node: 8).Change(3, type: 0, node: 9).State(1, commit).Bytes()));
+        var disk = new SimDisk(1);
+        disk.CreateDirectory("/snap");
+        Assert.Throws<DamagedFileException>(() => EtcdRaftMembers.Read(disk, "/snap", wal));
+
+        disk.Overwrite(SnapshotFile, file);
+        Assert.Equal(expected, EtcdRaftMembers.Read(disk, "/snap", wal).Order());
+
+        file[^1] ^= 1;
+        disk.Overwrite(SnapshotFile, file);
+        Assert.Throws<DamagedFileException>(() => EtcdRaftMembers.Read(disk, "/snap", wal));
+    }
+
     private static EtcdWal Read(params (string Path, byte[] Bytes)[] files)
     {
         var disk = new SimDisk(1);
@@ -124,6 +145,8 @@ public sealed class EtcdWalTests
         public Builder Entry(ulong term, ulong index, byte[] data) =>
             Record(2, [0x08, 0, 0x10, .. Varint(term), 0x18, .. Varint(index), .. data.Length == 0 ? Array.Empty<byte>() : [0x22, (byte)data.Length, .. data]]);
 
+        public Builder Change(byte index, byte type, byte node) => Record(2, [0x08, 1, 0x10, 1, 0x18, index, 0x22, 4, 0x10, type, 0x18, node]);
+
         public Builder State(ulong term, ulong commit) => Record(3, [0x08, .. Varint(term), 0x10, 0, 0x18, .. Varint(commit)]);
 
         public byte[] Bytes(bool padded = true) => padded ? [.. _bytes, .. new byte[64]] : [.. _bytes];
@@ -146,7 +169,7 @@ public sealed class EtcdWalTests
             _bytes.AddRange([.. length, .. record, .. new byte[padding]]);
         }
 
-        private static byte[] Varint(ulong value)
+        public static byte[] Varint(ulong value)
         {
             var bytes = new List<byte>();
             for (; value >= 0x80; value >>= 7)
