@@ -6,11 +6,14 @@ namespace Kv.Load.Servers;
 /// <remarks>The counters cover the whole machine, so they are exact only if it is otherwise idle. File systems add their own writes and flushes.</remarks>
 internal static class BlockDevice
 {
-    // /sys/dev/block/MAJ:MIN/stat, kernel's Documentation/block/stat.rst: the 7th number is "write sectors", the 16th "flush I/Os".
-    private const int WrittenField = 6, FlushField = 15, SectorBytes = 512;
+    // /sys/dev/block/MAJ:MIN/stat, kernel's Documentation/block/stat.rst: the 1st number is "read I/Os", the 7th "write sectors", the 16th "flush I/Os".
+    private const int ReadsField = 0, WrittenField = 6, FlushField = 15, SectorBytes = 512;
 
     /// <summary>Bytes written to the disk since boot; NaN if the folder is not on a block device.</summary>
     public static double BytesWritten(string? folder) => Number(folder, WrittenField) * SectorBytes;
+
+    /// <summary>Reads that the disk has completed since boot; NaN if the folder is not on a block device.</summary>
+    public static double Reads(string? folder) => Number(folder, ReadsField);
 
     /// <summary>Flushes that the disk has completed since boot; NaN if the folder is not on a block device.</summary>
     public static double Flushes(string? folder) => Number(folder, FlushField);

@@ -28,6 +28,7 @@ internal static class ProcessWorkloads
             static server => KvWorkloads.FillAsync(server, "big/", ManyKeys),
             static (server, _) => RestartAsync(server, isSaturated: true)) { OwnsProcess = true },
         .. StoreWorkloads.All,
+        .. ListWorkloads.All,
         new("sync-100", "syncs for 100 puts one after the other, from the server's metrics and from the disk's count of flushes", null, SyncsAsync),
     ];
 
