@@ -83,6 +83,9 @@ public sealed class LeakingClientTests : IDisposable
         }
 
         await member.Server.LogHasAsync("disconnecting a client");
+        using var leaker = new StoreClient(member.Server, Leaker);
+        await AssertRefusedAsync("too many unread responses", LeakSnapshotsAsync(leaker));
+        await AssertOthersServedAsync(member);
     }
 
     private static byte[] Get(string path) => Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");
@@ -97,10 +100,10 @@ public sealed class LeakingClientTests : IDisposable
         return [.. _http2, 0, 0, (byte)headers.Length, 1, 4, 0, 0, 0, 1, .. headers, 0, 0, (byte)message.Length, 0, 1, 0, 0, 0, 1, .. message];
     }
 
-    private static async Task AssertRefusedAsync(string setting, Task leaking)
+    private static async Task AssertRefusedAsync(string text, Task leaking)
     {
         var refused = await Assert.ThrowsAsync<RpcException>(() => leaking);
-        Assert.Contains(setting, refused.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains(text, refused.Status.Detail, StringComparison.Ordinal);
         Assert.Equal(StatusCode.ResourceExhausted, refused.StatusCode);
     }
 
@@ -156,6 +159,16 @@ public sealed class LeakingClientTests : IDisposable
         for (var i = 0; i < 2000; i++)
         {
             _leaked.Add(await leaker.WatchAsync());
+        }
+    }
+
+    private async Task LeakSnapshotsAsync(StoreClient leaker)
+    {
+        for (var i = 0; i < 500; i++)
+        {
+            var call = leaker.Maintenance.Snapshot(new SnapshotRequest());
+            _leaked.Add(call);
+            Assert.True(await call.ResponseStream.MoveNext());
         }
     }
 

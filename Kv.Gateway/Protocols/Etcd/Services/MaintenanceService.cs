@@ -12,6 +12,7 @@ using Kv.Actors.State;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Http2;
 using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Services;
@@ -23,7 +24,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
     /// <summary>Header that makes a follower forward a leadership transfer to the leader. The web UI needs it because it can call only one member.</summary>
     internal const string PassesOn = "kv-pass-on";
 
-    private const int SnapshotChunkBytes = 32 * 1024;
+    private const int SnapshotChunkBytes = 32 * 1024, SnapshotBufferBytes = 1 << 20;
 
     /// <inheritdoc/>
     public override async Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
@@ -110,8 +111,28 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
     /// <inheritdoc/>
     public override async Task Snapshot(SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {
+        var root = await authorizer.RequireAdminAsync(context).ConfigureAwait(false);
+        var memory = context.Features()?.Get<ClientMemory>();
+        var bytes = SnapshotBufferBytes + (root.Kv.Stats.Keys * nint.Size);        // a reference to each key, in revision order
+        if (memory is { IsBehind: true })
+        {
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, CallMonitor.BehindText));
+        }
+
+        memory?.HoldHead(bytes);
+        try
+        {
+            await SendSnapshotAsync(responseStream, context).ConfigureAwait(false);
+        }
+        finally
+        {
+            memory?.HoldHead(-bytes);
+        }
+    }
+
+    private async Task SendSnapshotAsync(IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
+    {
         var started = Stopwatch.GetTimestamp();
-        await authorizer.RequireAdminAsync(context).ConfigureAwait(false);
         await using var snapshot = await OpenSnapshotAsync(context.CancellationToken).ConfigureAwait(false);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var left = snapshot.Length;

@@ -30,8 +30,9 @@ public sealed class ListenerBinderTests
         var options = Configured.Options($"--listen-client-urls={url} --advertise-client-urls={url} --cert-file={cert} --key-file={key}");
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
+        var limit = new ConnectionLimit(static () => 10, NullLogger.Instance, TimeProvider.System);
         builder.WebHost.ConfigureKestrel(kestrel =>
-            new ListenerBinder(kestrel, ClientTls.Open(options, NullLogger.Instance), new ResponseMemory(static () => 1024), static next => next)
+            new ListenerBinder(kestrel, ClientTls.Open(options, NullLogger.Instance), new ResponseMemory(static () => 1024), limit, static next => next)
                 .Add(Listener.Tcp("kv.echo.enabled", options.ListenClientUrls, GreetAndEchoAsync)));
         await using var server = builder.Build();
         using var patience = new CancellationTokenSource(ServiceHost.Patience);
