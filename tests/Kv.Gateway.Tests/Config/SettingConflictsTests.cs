@@ -44,7 +44,7 @@ public sealed class SettingConflictsTests
     [InlineData("--enable-zookeeper", Large)]
     [InlineData("--enable-zookeeper", "kv.zookeeper { require-authentication = on, sasl-users = [\"a:b\"] }")]
     [InlineData("--enable-zookeeper", "kv.zookeeper { require-authentication = auto, max-request-bytes = much }")]
-    [InlineData("--enable-zookeeper", "kv.zookeeper { max-request-bytes = null, require-user = [1] }, kv.peer.ping-interval = [1]")]
+    [InlineData("--enable-zookeeper", "kv.zookeeper { max-request-bytes = null, require-user = [1] }\nkv.peer.ping-interval = [1]")]
     [InlineData("--backup-dir=/b --backup-interval=1h", "")]
     public void Other_settings_get_none(string flags, string hocon) => Assert.Empty(Run(flags, hocon).Warnings);
 
