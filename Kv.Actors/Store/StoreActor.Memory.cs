@@ -1,4 +1,3 @@
-using Akka.Event;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
