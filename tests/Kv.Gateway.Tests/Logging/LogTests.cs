@@ -15,7 +15,7 @@ public class LogTests
         var source = string.Concat(ofProtocols.Append(Path.Combine(gateway, "Logging", "Log.cs")).Select(File.ReadAllText));
         var ids = Regex.Matches(source, @"LogLevel\.\w+,\s+(\d+),")
             .Select(m => int.Parse(m.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture)).ToList();
-        var methods = Regex.Count(source, @"public static void \w+\(this ILogger");
+        var methods = Regex.Count(source, @"(?:public|internal) static void \w+\(this ILogger");
         Assert.True(ids.Count > 10);
         Assert.Equal(methods, ids.Count);
         Assert.Equal(ids.Count, ids.Distinct().Count());
