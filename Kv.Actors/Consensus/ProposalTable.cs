@@ -12,6 +12,7 @@ internal sealed class ProposalTable
     private readonly int _limit;
     private long _nextId;
     private long _count;
+    private long _bytes;
     private long _failed;
 
     /// <summary>Creates an empty table.</summary>
@@ -28,6 +29,9 @@ internal sealed class ProposalTable
     /// <summary>Number of callers that wait.</summary>
     public long Count => Interlocked.Read(ref _count);
 
+    /// <summary>Size of the waiting proposals.</summary>
+    public long Bytes => Volatile.Read(ref _bytes);
+
     /// <summary>Number of proposals that failed since the start.</summary>
     public long Failed => Interlocked.Read(ref _failed);
 
@@ -43,6 +47,7 @@ internal sealed class ProposalTable
             return false;
         }
 
+        Interlocked.Add(ref _bytes, proposal.Bytes.Length);
         _waiting[proposal.Id.Value] = proposal;
         return true;
     }
@@ -56,6 +61,7 @@ internal sealed class ProposalTable
         }
 
         Interlocked.Decrement(ref _count);
+        Interlocked.Add(ref _bytes, -proposal.Bytes.Length);
         return proposal;
     }
 

@@ -1,3 +1,4 @@
+using Kv.Actors.Model;
 using Kv.Actors.Settings;
 
 namespace Kv.Gateway.Config;
@@ -13,6 +14,7 @@ internal static class SettingConflicts
         ("enable-distributed-tracing", ["kv.tracing.*"]),
         ("enable-log-rotation", ["kv.log.rotation-json"]),
         ("audit-log-path", ["kv.audit.*"]),
+        ("restore-from", ["kv.cluster.restore-to"]),
         ("backup-dir", ["kv.backup.interval", "kv.backup.keep*"]),
         ("backup-to", ["kv.backup.continuous.retention", "kv.backup.continuous.upload-interval", "kv.backup.continuous.base-interval"]),
     ];
@@ -20,7 +22,7 @@ internal static class SettingConflicts
     public static IEnumerable<ConfigWarning> Warnings(GivenSettings settings, KvServerOptions options)
     {
         var changed = settings.ChangedKeys();
-        List<string> conflicts = [.. OfFeatures(settings.Flags, changed), .. OfIntervals(settings, changed)];
+        List<string> conflicts = [.. OfFeatures(settings.Flags, changed), .. OfIntervals(settings, changed), .. OfMemory(settings)];
         foreach (var (key, needed) in ProtocolRequestLimits.Unreachable(settings))
         {
             conflicts.Add($"{key} needs --max-request-bytes={needed}, which is {options.MaxRequestBytes}: raise that flag or leave it unset");
@@ -110,6 +112,21 @@ internal static class SettingConflicts
         else if (requiresLogin == true && !hasUsers && !changed.Contains("kv.zookeeper.super-digest"))
         {
             yield return "kv.zookeeper.require-authentication refuses every client: set sasl-users, or use an https URL with --client-cert-auth";
+        }
+    }
+
+    private static IEnumerable<string> OfMemory(GivenSettings settings)
+    {
+        string[] keys =
+        [
+            "kv.store.key-memory-bytes", "kv.store.value-memory-bytes", "kv.limits.response-bytes", "kv.backup.continuous.buffer-bytes",
+            "kv.zookeeper.max-watch-bytes", "kv.raft.catch-up-bytes",
+        ];
+        var given = Array.FindAll(keys, key => settings.File.Bytes(key) > 0);
+        var heap = MemoryBudget.OfProcess.HeapBytes;
+        if (given.Sum(key => (double?)settings.File.Bytes(key)) > heap)
+        {
+            yield return $"the member can run out of memory: the heap limit of {heap} bytes is below {string.Join(" plus ", given)}";
         }
     }
 }

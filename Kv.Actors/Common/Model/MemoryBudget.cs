@@ -3,7 +3,6 @@ namespace Kv.Actors.Model;
 /// <summary>Divides the memory of a process into the default limits of a member. docs/operating/memory.md has the table.</summary>
 /// <remarks>
 /// Keys need twice their share for a while: deleting them adds a tombstone to each, and a leader's snapshot is loaded beside the old state.
-/// Log entries and values are the same bytes in memory, so the buffers that hold the newest entries overlap.
 /// </remarks>
 /// <param name="HeapBytes">The size that the heap may reach.</param>
 internal readonly record struct MemoryBudget(long HeapBytes)
@@ -12,6 +11,9 @@ internal readonly record struct MemoryBudget(long HeapBytes)
 
     /// <summary>.NET allows the heap three quarters of a container's limit, or else the machine's memory.</summary>
     public static MemoryBudget OfProcess { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+
+    /// <summary>Whether large arrays must be neither pinned nor pooled. Both save time, but keep memory that the collector could otherwise compact.</summary>
+    public bool IsSmall => HeapBytes < 1024 * MiB;
 
     /// <summary>Keys and their versions. The share nears a third on large machines, where the buffers no longer grow.</summary>
     public long KeyBytes => Math.Max(HeapBytes / 4, (HeapBytes - (192 * MiB)) / 3);
@@ -29,6 +31,15 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>The excess over the limit of responses, which arises because every connection may hold a little.</summary>
     public long ResponseExcessBytes => HeapBytes / 16;
 
+    /// <summary>One list in JSON, which is held whole.</summary>
+    public long JsonResponseBytes => HeapBytes / 12;
+
+    /// <summary>One message of a JSON stream, which exists four times while it is converted and sent.</summary>
+    public long JsonMessageBytes => HeapBytes / 48;
+
+    /// <summary>This member's proposals that are not applied yet. The log's buffers and a checkpoint each copy those of all members.</summary>
+    public long WaitingWriteBytes => HeapBytes / 32;
+
     /// <summary>The response of one transaction, which is built in one piece and then encoded.</summary>
     public long TxnAnswerBytes => Part(12, most: Limits.MaxTxnAnswerBytes);
 
@@ -39,7 +50,8 @@ internal readonly record struct MemoryBudget(long HeapBytes)
 
     public long TreeWatchBytes => Part(32, most: 256 * MiB);
 
-    public int Connections => OnePer(256 * KiB);
+    /// <summary>TLS takes its memory outside the heap, where the program itself needs as much as 256 connections.</summary>
+    public int Connections => Math.Max(64, OnePer(256 * KiB) - 256);
 
     public int Streams => OnePer(192 * KiB);
 

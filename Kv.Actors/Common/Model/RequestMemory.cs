@@ -22,6 +22,8 @@ internal sealed class RequestMemory
     internal const int MinValueBytes = 128;
 
     private const int FirstArrayBytes = 16 * 1024;
+    private static readonly bool _pins = !MemoryBudget.OfProcess.IsSmall;
+
     private readonly Lock _gate = new();
     private Block _current = new([]);
 
@@ -31,7 +33,7 @@ internal sealed class RequestMemory
         if (bytes >= ValueSegments.LargeValueBytes)
         {
             // Pinned arrays are allocated apart from small objects, and never move.
-            return new Block(GC.AllocateUninitializedArray<byte>(bytes, pinned: true)).Memory;
+            return new Block(GC.AllocateUninitializedArray<byte>(bytes, pinned: _pins)).Memory;
         }
 
         while (true)
@@ -47,7 +49,7 @@ internal sealed class RequestMemory
                 if (_current == block)
                 {
                     var next = Math.Clamp(block.Bytes.Length * 2, FirstArrayBytes, ValueSegments.SegmentBytes);
-                    Volatile.Write(ref _current, new Block(GC.AllocateUninitializedArray<byte>(Math.Max(next, bytes), pinned: true)));
+                    Volatile.Write(ref _current, new Block(GC.AllocateUninitializedArray<byte>(Math.Max(next, bytes), pinned: _pins)));
                 }
             }
         }
@@ -96,12 +98,11 @@ internal sealed class RequestMemory
 
         public override Span<byte> GetSpan() => bytes;
 
-        public override unsafe MemoryHandle Pin(int elementIndex = 0) =>
-            new((byte*)Marshal.UnsafeAddrOfPinnedArrayElement(bytes, elementIndex));
+        public override MemoryHandle Pin(int elementIndex = 0) => bytes.AsMemory(elementIndex).Pin();
 
         public override void Unpin()
         {
-            // The array is pinned for as long as it lives.
+            // The handle unpins the array itself.
         }
 
         protected override bool TryGetArray(out ArraySegment<byte> segment)

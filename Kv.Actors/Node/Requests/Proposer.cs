@@ -17,6 +17,9 @@ namespace Kv.Actors.Requests;
 internal sealed class Proposer(
     ProposalTable waiting, NodeStatus status, PublishedState published, long quotaBytes, int maxRequestBytes, long minLeaseTtlSeconds, TimeProvider clock)
 {
+    /// <summary>Requests up to this size are limited only by their number, so that large ones do not keep them out.</summary>
+    private const int SmallRequestBytes = 2048;
+
     private readonly Lock _gate = new();
     private readonly RequestMemory _memory = new();
     private Task<Outcome<AlarmResponse>>? _raising;
@@ -102,7 +105,8 @@ internal sealed class Proposer(
             return Refused<TResponse>(tooLong);
         }
 
-        if (status.CommitIndex > status.AppliedIndex + Limits.MaxApplyGap)
+        var lacksRoom = waiting.Bytes >= MemoryBudget.OfProcess.WaitingWriteBytes && request.CalculateSize() > SmallRequestBytes;
+        if (lacksRoom || status.CommitIndex > status.AppliedIndex + Limits.MaxApplyGap)
         {
             return Refused<TResponse>(KvError.RequestTooManyRequests);
         }

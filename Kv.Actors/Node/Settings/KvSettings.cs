@@ -325,7 +325,7 @@ public sealed record KvSettings
             ValueMemoryBytes = BytesOrAuto(config, "kv.store.value-memory-bytes", 0, memory.ValueBytes),
             StoreFiles = new StoreFileLimits
             {
-                SegmentBytes = Math.Min(Bytes(config, "kv.store.segment-bytes", 1), 1 << 30),
+                SegmentBytes = Math.Min(BytesOrAuto(config, "kv.store.segment-bytes", 1, memory.LogBytes), 1 << 30),
                 RewriteBytesPerSecond = Bytes(config, "kv.store.rewrite-bytes-per-second", 1),
                 ScrubBytesPerSecond = Bytes(config, "kv.store.scrub-bytes-per-second", 0),
                 ScrubInterval = Positive(config, "kv.store.scrub-interval"),

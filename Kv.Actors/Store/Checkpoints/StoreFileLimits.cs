@@ -1,3 +1,5 @@
+using Kv.Actors.Model;
+
 namespace Kv.Actors.Snapshots;
 
 /// <summary>The settings of a member's checkpoints and values, from <c>kv.store</c>.</summary>
@@ -7,7 +9,7 @@ internal sealed record StoreFileLimits
     public long MemoryBytes { get; init; } = 1L << 60;
 
     /// <summary>The target size of a segment.</summary>
-    public long SegmentBytes { get; init; } = 64 << 20;
+    public long SegmentBytes { get; init; } = MemoryBudget.OfProcess.LogBytes;
 
     /// <summary>The average rate at which segments are rewritten while clients write less than that.</summary>
     public long RewriteBytesPerSecond { get; init; } = 32 << 20;

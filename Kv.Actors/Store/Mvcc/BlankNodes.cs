@@ -1,3 +1,5 @@
+using Kv.Actors.Model;
+
 namespace Kv.Actors.Mvcc;
 
 /// <summary>Provides blank nodes for copy-on-write. In a large tree they are allocated in bulk, so that they are adjacent in memory.</summary>
@@ -37,7 +39,7 @@ internal sealed class BlankNodes<T>(int maxAtOnce, Func<T> create)
 
         var node = _nodes[--_left];
         _nodes[_left] = null!;
-        node.PinsArrays = _keys >= KeysOfLargeTree;
+        node.PinsArrays = _keys >= KeysOfLargeTree && !MemoryBudget.OfProcess.IsSmall;
         return node;
     }
 

@@ -13,13 +13,17 @@ internal static class KeyMemory
     /// <summary>The second object of a version with a lease, and its place among the lease's keys.</summary>
     private const int LeasedBytes = 96;
 
+    /// <summary>The memory of a decoded JSON record, as a multiple of its size.</summary>
+    private const int DecodedFactor = 3;
+
     /// <summary>The key counts for each version, because versions share it only once a checkpoint is completely loaded.</summary>
     /// <remarks>
     /// A tombstone counts three quarters. A compaction keeps those of the newest revision, so a full store would otherwise stay full after a delete.
     /// </remarks>
-    public static int Of(KeyVersion record)
+    public static long Of(KeyVersion record)
     {
-        var bytes = VersionBytes + record.Key.Length + (record.Lease.IsNone ? 0 : LeasedBytes);
+        long bytes = VersionBytes + record.Key.Length + (record.Lease.IsNone ? 0 : LeasedBytes);
+        bytes += IsDecoded(record.Key) ? (long)record.ValueLength * DecodedFactor : 0;
         return record.IsTombstone ? bytes - (bytes / 4) : bytes;
     }
 
@@ -28,4 +32,9 @@ internal static class KeyMemory
         CultureInfo.InvariantCulture,
         $"the keys do not fit into memory: {stats.Records} versions of {stats.Keys} keys take {stats.KeyMemoryBytes} of {limit} bytes "
         + $"(kv.store.key-memory-bytes); delete keys and compact, or give the member more memory, then disarm the NOSPACE alarm");
+
+    /// <summary>Whether Consul's adapter keeps the key's value in memory as an object.</summary>
+    private static bool IsDecoded(ReadOnlySpan<byte> key) => key.StartsWith("consul/"u8)
+        && (key.StartsWith("consul/node/"u8) || key.StartsWith("consul/service/"u8)
+            || key.StartsWith("consul/state/"u8) || key.StartsWith("consul/session/"u8));
 }

@@ -137,7 +137,8 @@ internal sealed class ConsulApi : IAsyncDisposable
 
         // As in etcd's API, one list of keys may exceed the limit: it is as large as the stored data. Other responses repeat data.
         var maxBytes = route.Path == "/v1/kv/" ? long.MaxValue : _store.Node.Settings.MaxResponseBytes;
-        var request = new ConsulRequest(http, target, route.Path.Length) { MaxResponseBytes = maxBytes, Clock = _store.Clock };
+        using var body = new ResponseBudget(http.Features.Get<ClientMemory>(), maxBytes: int.MaxValue);
+        var request = new ConsulRequest(http, target, route.Path.Length) { BodyBudget = body, MaxResponseBytes = maxBytes, Clock = _store.Clock };
         try
         {
             await AdmitAsync(request).ConfigureAwait(false);

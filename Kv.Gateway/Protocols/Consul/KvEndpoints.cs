@@ -1,6 +1,8 @@
 using System.Text;
+using System.Text.Json;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Consul.Keys;
+using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
 using Kv.Gateway.Consul.Requests;
 
@@ -62,12 +64,12 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
 
     private Task<ConsulAnswer> ListAsync(ConsulRequest request, byte[] prefix) =>
         store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state =>
-            ConsulEntry.ListReadable(state, prefix) is not { Count: > 0 } entries
+            ConsulEntry.CountReadable(state, prefix) == 0
                 ? ConsulAnswer.NotFound
                 : ConsulAnswer.Json(json =>
             {
                 json.WriteStartArray();
-                foreach (var entry in entries)
+                foreach (var entry in ConsulEntry.ListReadable(state, prefix))
                 {
                     entry.WriteTo(json);
                 }
@@ -80,31 +82,31 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
     {
         var separator = Encoding.UTF8.GetBytes(request["separator"] ?? request["seperator"] ?? "");
         return store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state =>
-        {
-            var names = new List<string>();
-            ReadOnlySpan<byte> last = default;
-            var readable = state.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)));
-            foreach (var value in readable.SelectMany(range => state.Kv.Range(new Actors.Mvcc.RangeQuery(range)).Value!.Kvs.ToArray()))
-            {
-                var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
-                if (!last.IsEmpty && name.StartsWith(last))
-                {
-                    continue;
-                }
+            prefix.Length > 0 && ConsulEntry.CountReadable(state, prefix) == 0
+                ? ConsulAnswer.NotFound
+                : ConsulAnswer.Json(json => WriteNames(json, state, prefix, separator)));
+    }
 
-                var end = separator.Length == 0 ? -1 : name[prefix.Length..].IndexOf(separator);
-                name = end < 0 ? name : name[..(prefix.Length + end + separator.Length)];
-                last = end < 0 ? default : name;
-                names.Add(Encoding.UTF8.GetString(name));
+    private static void WriteNames(Utf8JsonWriter json, StoreView state, byte[] prefix, byte[] separator)
+    {
+        ReadOnlySpan<byte> last = default;
+        var readable = state.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)));
+        json.WriteStartArray();
+        foreach (var value in readable.SelectMany(range => state.Kv.LiveAt(range, state.Kv.CurrentRevision)))
+        {
+            var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
+            if (!last.IsEmpty && name.StartsWith(last))
+            {
+                continue;
             }
 
-            return names.Count == 0 && prefix.Length > 0 ? ConsulAnswer.NotFound : ConsulAnswer.Json(json =>
-            {
-                json.WriteStartArray();
-                names.ForEach(json.WriteStringValue);
-                json.WriteEndArray();
-            });
-        });
+            var end = separator.Length == 0 ? -1 : name[prefix.Length..].IndexOf(separator);
+            name = end < 0 ? name : name[..(prefix.Length + end + separator.Length)];
+            last = end < 0 ? default : name;
+            json.WriteStringValue(Encoding.UTF8.GetString(name));
+        }
+
+        json.WriteEndArray();
     }
 
     private async Task<ConsulAnswer> PutAsync(ConsulRequest request, byte[] name)

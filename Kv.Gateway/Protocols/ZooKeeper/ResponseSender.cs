@@ -42,7 +42,7 @@ internal sealed class ResponseSender(ConnectionContext transport, ResponseMemory
     {
         try
         {
-            for (var at = 0; at < frames.Length && !_isAborted; at += PartBytes)
+            for (var at = 0; at < frames.Length && !_isAborted && !_own.IsEvicted; at += PartBytes)
             {
                 var flushed = await transport.Transport.Output.WriteAsync(frames.Slice(at, Math.Min(PartBytes, frames.Length - at))).ConfigureAwait(false);
                 if (flushed.IsCompleted)

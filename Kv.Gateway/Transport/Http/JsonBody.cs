@@ -36,14 +36,15 @@ internal static class JsonBody
         }
 
         var memory = http.Features.Get<ClientMemory>();
-        memory?.Hold(body.Length);
+        var held = 2L * body.Length;                           // the transport copies it
+        memory?.Hold(held);
         try
         {
             await http.Response.BodyWriter.WriteAsync(body, http.RequestAborted).ConfigureAwait(false);
         }
         finally
         {
-            memory?.Hold(-body.Length);
+            memory?.Hold(-held);
         }
 
         if (!HttpProtocol.IsHttp2(http.Request.Protocol))

@@ -29,8 +29,18 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     /// <summary>Whether the client has so much unread or unfinished data that further responses must wait.</summary>
     public bool IsBehind => !HasRoomFor(0);
 
+    /// <summary>Whether the other connections hold half of <see cref="ResponseMemory.Excess"/> beyond the limit.</summary>
+    public bool IsVeryShort => all.AboveLimit - Volatile.Read(ref _held) >= all.Excess / 2;
+
+    /// <summary>Whether the connection is about to be closed. On a busy member that takes a moment, in which nothing more should be buffered.</summary>
+    public bool IsEvicted => Volatile.Read(ref _isEvicted);
+
     /// <summary>Whether a response of this size may be held for the client.</summary>
-    public bool HasRoomFor(long bytes) => Volatile.Read(ref _held) + bytes <= ResponseMemory.Share || !all.IsFull;
+    public bool HasRoomFor(long bytes)
+    {
+        var wanted = Volatile.Read(ref _held) + bytes;
+        return wanted <= LeastShare || !all.IsFull || (wanted <= ResponseMemory.Share && !IsVeryShort);
+    }
 
     /// <summary>Waits until the client is no longer behind or has disconnected, for at most <see cref="ResponseMemory.WaitTimeout"/>.</summary>
     /// <returns>False if the wait timed out.</returns>
@@ -76,7 +86,7 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     public bool HasStalled()
     {
         var (held, taken) = (Volatile.Read(ref _held) - Volatile.Read(ref _heads), Volatile.Read(ref _taken));
-        var isVeryShort = held > LeastShare && all.AboveLimit - held >= all.Excess / 2;
+        var isVeryShort = held > LeastShare && IsVeryShort;
         if (isVeryShort && taken == _takenAtCheck)
         {
             Evict();

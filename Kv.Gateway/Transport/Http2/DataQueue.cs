@@ -102,7 +102,7 @@ internal sealed class DataQueue
 
     private void Drop()
     {
-        ArrayPool<byte>.Shared.Return(_arrays.Dequeue().Array);
+        PooledArrays.Return(_arrays.Dequeue().Array);
         _taken = 0;
     }
 }

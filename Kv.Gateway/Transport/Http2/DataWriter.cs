@@ -111,13 +111,13 @@ internal sealed class DataWriter : IBufferWriter<byte>
     {
         foreach (var (array, _) in _full)
         {
-            ArrayPool<byte>.Shared.Return(array);
+            PooledArrays.Return(array);
         }
 
         _full.Clear();
         if (_current != _short)
         {
-            ArrayPool<byte>.Shared.Return(_current);
+            PooledArrays.Return(_current);
         }
 
         (_current, _written, _before, _rest) = (_short, 0, 0, null);

@@ -49,7 +49,7 @@ internal sealed class PooledBuffer : IDisposable
     {
         if (_bytes.Length is > 0 and <= LargestKept)
         {
-            ArrayPool<byte>.Shared.Return(_bytes);
+            PooledArrays.Return(_bytes);
         }
 
         (_bytes, _from, Length) = ([], 0, 0);
@@ -61,7 +61,7 @@ internal sealed class PooledBuffer : IDisposable
         Unread.Span.CopyTo(larger);
         if (_bytes.Length is > 0 and <= LargestKept)
         {
-            ArrayPool<byte>.Shared.Return(_bytes);
+            PooledArrays.Return(_bytes);
         }
 
         (_bytes, _from) = (larger, 0);

@@ -21,6 +21,7 @@ public sealed class SettingConflictsTests
     [InlineData("--enable-zookeeper --max-request-bytes=2000000", Large, "needs --max-request-bytes=16793600, which is 2000000")]
     [InlineData("--enable-consul --max-request-bytes=2000000", "kv.consul.max-value-bytes = 4MiB", "kv.consul.max-value-bytes needs")]
     [InlineData("--enable-zookeeper", Large + ", kv.limits.response-bytes = 8MiB", "exceeds kv.limits.response-bytes")]
+    [InlineData("", "kv.store.value-memory-bytes = 100000GiB", "bytes is below kv.store.value-memory-bytes")]
     [InlineData("--enable-zookeeper", "kv.zookeeper.max-history-bytes = 1GiB", "a quarter of --quota-backend-bytes")]
     [InlineData("--enable-zookeeper", "kv.zookeeper.require-authentication = on", "refuses every client")]
     [InlineData("--enable-zookeeper", "kv.zookeeper { require-user = on, sasl-users = [] }", "refuses every client")]

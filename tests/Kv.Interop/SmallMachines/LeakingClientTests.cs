@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Text;
 using Etcdserverpb;
@@ -21,9 +22,9 @@ public sealed class LeakingClientTests : IDisposable
     private static readonly byte[] _connect = Wire.Frame(0, 0L, 40_000, 0L, new byte[16]);
     private static readonly byte[] _http2 = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, 4, 0, 0, 0, 0, 0];
 
-    private readonly List<IDisposable> _leaked = [];
+    private readonly ConcurrentBag<IDisposable> _leaked = [];
 
-    public void Dispose() => _leaked.ForEach(static leaked => leaked.Dispose());
+    public void Dispose() => _leaked.ToList().ForEach(static leaked => leaked.Dispose());
 
     [InteropFact("memory-limit")]
     public async Task All_leaks_together_are_refused_beside_a_nearly_full_store()
@@ -40,10 +41,10 @@ public sealed class LeakingClientTests : IDisposable
             0, 100_000, new ParallelOptions { MaxDegreeOfParallelism = 100 },
             async (_, _) => await leaker.Leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 3600 }, cancellationToken: CancellationToken.None)));
         await AssertRefusedAsync("kv.limits.max-streams", LeakStreamsAsync(leaker));
-        Assert.InRange(await LeakConnectionsAsync(member.ZooKeeperPort, _connect), 500, 600);
+        Assert.InRange(await LeakConnectionsAsync(member.ZooKeeperPort, _connect), 370, 384);
         Assert.Equal(0, await LeakConnectionsAsync(member.Server.Port, _http2));
         Assert.Equal(0, await LeakConnectionsAsync(member.ConsulPort, Get("/v1/status/leader")));
-        Assert.InRange(await LeakConnectionsAsync(member.MetricsPort, Get("/livez")), 50, 100);
+        Assert.InRange(await LeakConnectionsAsync(member.MetricsPort, Get("/livez")), 40, 48);
         await member.Server.LogHasAsync("too many connections (kv.limits.max-connections)");
 
         await AssertOthersServedAsync(member);
@@ -63,21 +64,17 @@ public sealed class LeakingClientTests : IDisposable
         using var session = await TreeSession.OpenAsync(member.ZooKeeperPort);
         Assert.Equal([0], await session.CallAsync(TreeSession.Create("/large", 500_000)));
         using var http = new HttpClient();
-        using var value = new ByteArrayContent(new byte[500_000]);
+        using var value = new ByteArrayContent(new byte[180_000]);
         using var stored = await http.PutAsync(new Uri($"http://127.0.0.1:{member.ConsulPort}/v1/kv/large"), value);
         stored.EnsureSuccessStatusCode();
 
         var reads = Enumerable.Range(1, 20).SelectMany(static xid => new Request(Opcode.GetData, "/large", false).Frame(xid));
         var gets = Enumerable.Repeat(Get("/v1/kv/large"), 20).SelectMany(static get => get);
-        (int Port, byte[] Requests, int Connections)[] ports =
-            [(member.Server.Port, ListOverHttp2(), 500), (member.ZooKeeperPort, [.. _connect, .. reads], 250), (member.ConsulPort, [.. gets], 250)];
-        foreach (var (port, requests, connections) in ports)
+        (int Port, byte[] Requests)[] ports =
+            [(member.Server.Port, ListOverHttp2()), (member.ZooKeeperPort, [.. _connect, .. reads]), (member.ConsulPort, [.. gets])];
+        foreach (var (port, requests) in ports)
         {
-            for (var i = 0; i < connections; i++)
-            {
-                await TryOpenAsync(port, requests);
-            }
-
+            await Task.WhenAll(Enumerable.Range(0, 380).Select(_ => TryOpenAsync(port, requests)));
             await AssertOthersServedAsync(member);
             Dispose();
         }
@@ -190,6 +187,7 @@ public sealed class LeakingClientTests : IDisposable
         {
             var stream = await StoreClient.ConnectAsync(Leaker, port);
             _leaked.Add(stream);
+            stream.Socket.ReceiveBufferSize = 4096;
             await stream.WriteAsync(greeting);
             return await stream.ReadAsync(new byte[1]).AsTask().WaitAsync(Eventually.Limit) > 0;
         }

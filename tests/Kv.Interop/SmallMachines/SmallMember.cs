@@ -10,13 +10,14 @@ internal sealed class SmallMember : IAsyncDisposable
 
     private readonly MemoryLimit _limit = new(Mebibytes);
 
-    public SmallMember(params string[] flags)
+    public SmallMember(bool hasBackup = false)
     {
         Server = KvServer.PrepareUnder(_limit.Launcher, "default");
+        string[] backup = hasBackup ? [$"--backup-to={Directory.CreateDirectory($"{Server.Scratch}/backup").FullName}"] : [];
         Server.UseFlags(
         [
             "--enable-zookeeper", $"--listen-zookeeper-urls=http://127.0.0.1:{ZooKeeperPort}", $"--listen-metrics-urls=http://127.0.0.1:{MetricsPort}",
-            "--enable-consul", $"--listen-consul-urls=http://127.0.0.1:{ConsulPort}", $"--listen-consul-dns=127.0.0.1:{FreePorts.Next()}", .. flags,
+            "--enable-consul", $"--listen-consul-urls=http://127.0.0.1:{ConsulPort}", $"--listen-consul-dns=127.0.0.1:{FreePorts.Next()}", .. backup,
         ]);
     }
 

@@ -17,7 +17,7 @@ public sealed class SmallStoreTests
     public async Task A_store_of_150_MB_takes_updates_and_compactions_and_restarts()
     {
         const int Keys = 50_000, ValueBytes = 3000;
-        await using var member = new SmallMember();
+        await using var member = new SmallMember(hasBackup: true);
         await member.Server.LaunchAsync();
         using var client = new StoreClient(member.Server);
         using var watch = await client.WatchAsync();
@@ -59,7 +59,7 @@ public sealed class SmallStoreTests
         Assert.Contains("NOSPACE", await CtlAsync(member.Server, "alarm", "list"), StringComparison.Ordinal);
         await CtlAsync(member.Server, "alarm", "disarm");
         Assert.Equal(keys, await FillAsync(member.Server));
-        Assert.Equal($"{keys}", await CtlAsync(member.Server, "del", "--prefix", "k/"));
+        Assert.Equal($"{keys}", await CtlAsync(member.Server, "del", "--prefix", StoreClient.Prefix));
         await CtlAsync(member.Server, "defrag");
 
         await member.KillAndRestartAsync();                    // with a tombstone for every key

@@ -9,9 +9,12 @@ using Xunit;
 
 namespace Kv.Interop.SmallMachines;
 
-/// <summary>One gRPC connection from a loopback address, which stands for the client's machine. Its keys begin with <c>k/</c>.</summary>
+/// <summary>One gRPC connection from a loopback address, which stands for the client's machine.</summary>
 internal sealed class StoreClient(KvServer member, string address = "127.0.0.1") : IDisposable
 {
+    /// <summary>The prefix of all keys, under which Consul's API lists them too.</summary>
+    public const string Prefix = "consul/kv/";
+
     private readonly GrpcChannel _channel = GrpcChannel.ForAddress(member.Url, new GrpcChannelOptions
     {
         MaxReceiveMessageSize = null,
@@ -19,9 +22,9 @@ internal sealed class StoreClient(KvServer member, string address = "127.0.0.1")
         HttpHandler = new SocketsHttpHandler { ConnectCallback = async (_, _) => await ConnectAsync(address, member.Port) },
     });
 
-    public static ByteString First { get; } = ByteString.CopyFromUtf8("k/");
+    public static ByteString First { get; } = ByteString.CopyFromUtf8(Prefix);
 
-    public static ByteString End { get; } = ByteString.CopyFromUtf8("k0");
+    public static ByteString End { get; } = ByteString.CopyFromUtf8("consul/kv0");
 
     public KV.KVClient Keys => new(_channel);
 
@@ -39,7 +42,7 @@ internal sealed class StoreClient(KvServer member, string address = "127.0.0.1")
         return new NetworkStream(socket, ownsSocket: true);
     }
 
-    public static ByteString Key(long number) => ByteString.CopyFromUtf8($"k/{number:D30}");
+    public static ByteString Key(long number) => ByteString.CopyFromUtf8($"{Prefix}{number:D22}");
 
     /// <summary>Puts keys in a scattered order, several in each transaction.</summary>
     public Task PutAsync(int keys, int valueBytes, int perTxn = 20)

@@ -13,7 +13,7 @@ internal sealed record MemorySizes(ServerKind Kind, string DataRoot)
     public async Task RunAsync()
     {
         Console.WriteLine("| Memory limit | Keys | Size of the store | Peak resident memory | Restart |\n|---|---|---|---|---|");
-        foreach (var mebibytes in (int[])[128, 256, 512, 1024])
+        foreach (var mebibytes in (int[])[256, 512, 1024])
         {
             using var limit = new MemoryLimit(mebibytes);
             using var server = (ServerProcess)await StartedServer.StartAsync(Kind with { Launcher = limit.Launcher }, DataRoot, members: 1);

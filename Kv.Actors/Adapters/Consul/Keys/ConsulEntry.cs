@@ -15,6 +15,8 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <param name="ModifyIndex">The mod revision; 0 if the current transaction changes the entry.</param>
 internal sealed record ConsulEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemory<byte> Fresh, KvMeta Meta, string Session, long CreateIndex, long ModifyIndex)
 {
+    private const int PageKeys = 1000;
+
     /// <summary>The value. Reading it may access the disk.</summary>
     public ReadOnlyMemory<byte> Value => Stored?.ReadValue() ?? Fresh;
 
@@ -22,20 +24,22 @@ internal sealed record ConsulEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemo
         kv.Get(ConsulKeys.In(ConsulKeys.Kv, name)) is { } value ? Of(kv, value, kv.Get(ConsulKeys.In(ConsulKeys.Meta, name))) : null;
 
     /// <summary>Lists the entries under a prefix, sorted by key.</summary>
-    public static List<ConsulEntry> List(MvccRoot kv, ReadOnlySpan<byte> prefix) => ListRange(kv, KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)));
+    public static List<ConsulEntry> List(MvccRoot kv, ReadOnlySpan<byte> prefix) => [.. ListRange(kv, KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)))];
 
-    /// <summary>Lists the entries under a prefix that a caller may read, sorted by key. The other entries cost nothing.</summary>
-    public static List<ConsulEntry> ListReadable(StoreView view, ReadOnlySpan<byte> prefix) =>
-        [.. view.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).SelectMany(range => ListRange(view.Kv, range))];
+    /// <summary>Enumerates the entries under a prefix that a caller may read, sorted by key. The other entries cost nothing.</summary>
+    public static IEnumerable<ConsulEntry> ListReadable(StoreView view, ReadOnlySpan<byte> prefix) =>
+        view.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).SelectMany(range => ListRange(view.Kv, range));
 
-    private static List<ConsulEntry> ListRange(MvccRoot kv, KeyRange range)
+    /// <summary>Counts the entries that <see cref="ListReadable"/> returns, without visiting them.</summary>
+    public static long CountReadable(StoreView view, ReadOnlySpan<byte> prefix) =>
+        view.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).Sum(range => view.Kv.Count(range));
+
+    /// <summary>Reads in pages, so that a list which is refused for its size has not taken that memory before.</summary>
+    private static IEnumerable<ConsulEntry> ListRange(MvccRoot kv, KeyRange range) =>
+        kv.LiveAt(range, kv.CurrentRevision).Chunk(PageKeys).SelectMany(values => Assemble(kv, values));
+
+    private static List<ConsulEntry> Assemble(MvccRoot kv, KeyVersion[] values)
     {
-        var values = Range(kv, range);
-        if (values.Length == 0)
-        {
-            return [];
-        }
-
         var metas = Range(kv, new KeyRange(MetaKeyOf(values[0]), [.. MetaKeyOf(values[^1]), 0]));
         ValuePrefetch.Begin(values);
         ValuePrefetch.Begin(metas);

@@ -65,6 +65,9 @@ internal sealed class ConsulTxn(StoreView view)
             .Select(static draft => draft.Now!)];
     }
 
+    /// <summary>Counts the readable keys under a prefix as they were before this transaction.</summary>
+    public long CountStored(byte[] prefix) => ConsulEntry.CountReadable(view, prefix);
+
     /// <summary>Sets a key. A locked key stays locked.</summary>
     public ConsulEntry Set(byte[] name, ReadOnlyMemory<byte> value, ulong flags)
     {

@@ -7,6 +7,9 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <param name="IsTransaction">Whether the request came through the transaction API, which checks all operations before it runs any.</param>
 internal sealed record KvRequest(IReadOnlyList<ConsulOperation?> Operations, bool IsTransaction)
 {
+    /// <summary>The size of a result without key and value. A tree that is too large by this measure is refused before it is loaded.</summary>
+    private const int LeastResultBytes = 80;
+
     /// <summary>The failure of the operation whose results <see cref="AdmitsResults"/> refused.</summary>
     public static ConsulError ResultsTooLarge { get; } = ConsulError.Invalid("the results of the transaction are too large");
 
@@ -43,6 +46,12 @@ internal sealed record KvRequest(IReadOnlyList<ConsulOperation?> Operations, boo
         var (bytes, counted) = (0L, 0);
         for (var i = 0; i < Operations.Count; i++)
         {
+            var listed = Operations[i] is { Verb: ConsulOperation.GetTree } tree ? txn.CountStored(tree.Key) : 0;
+            if (listed > 0 && AdmitsResults?.Invoke(bytes + (listed * LeastResultBytes)) == false)
+            {
+                return new KvResponse([], [new KvFailure(i, ResultsTooLarge)]);
+            }
+
             if (Operations[i]?.Apply(txn, response.Results) is { } error)
             {
                 response.Failures.Add(new KvFailure(i, error));

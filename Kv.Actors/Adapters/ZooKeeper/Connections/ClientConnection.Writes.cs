@@ -66,7 +66,10 @@ internal sealed partial class ClientConnection
     {
         var frames = batch.ConvertAll(static request => request.Frame);
         var time = _services.Store.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-        var response = await ReplicateAsync(TreeEntries.Writes(Session!, time, Identities, frames)).ConfigureAwait(false);
+        var entry = TreeEntries.Writes(Session!, time, Identities, frames);
+        Hold(entry.Module.Command.Length);                     // a copy of the frames
+        var response = await ReplicateAsync(entry).ConfigureAwait(false);
+        Hold(-entry.Module.Command.Length);
         await _services.Log.WroteAsync(this, frames, response?.Writes).ConfigureAwait(false);
         if (response?.Refusal != TreeRefusal.None)
         {

@@ -11,7 +11,7 @@ internal sealed class LogUploader(BackupSource source)
     public const int ListingIntervals = 30;
 
     /// <summary>An object ends with the entry that reaches this size, which leaves it within a pooled array of 8 MiB.</summary>
-    private const int MaxBodyBytes = 6 << 20;
+    private static readonly long _maxBodyBytes = Math.Min(6 << 20, MemoryBudget.OfProcess.LogBytes / 8);
 
     /// <summary>The uploads that a report names. A member that has missed more of them lists the timeline.</summary>
     private const int ReportedUploads = 16;
@@ -220,7 +220,7 @@ internal sealed class LogUploader(BackupSource source)
             source.Log.Read(first, (in entry, data) =>
             {
                 _writer.Add(entry, data);
-                return entry.Index < last && _writer.Bytes < MaxBodyBytes;
+                return entry.Index < last && _writer.Bytes < _maxBodyBytes;
             });
             return _writer.Last.Index == 0 ? null : _writer.Finish();
         }

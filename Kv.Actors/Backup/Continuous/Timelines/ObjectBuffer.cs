@@ -1,4 +1,5 @@
 using System.Buffers;
+using Kv.Actors.Model;
 
 namespace Kv.Actors.ContinuousBackups;
 
@@ -6,7 +7,9 @@ namespace Kv.Actors.ContinuousBackups;
 /// <param name="capacity">The largest size of the payload.</param>
 internal sealed class ObjectBuffer(int capacity) : IDisposable
 {
-    private readonly byte[] _array = ArrayPool<byte>.Shared.Rent(capacity + ObjectEnvelope.Overhead);
+    private static readonly ArrayPool<byte>? _pool = MemoryBudget.OfProcess.IsSmall ? null : ArrayPool<byte>.Shared;
+
+    private readonly byte[] _array = _pool?.Rent(capacity + ObjectEnvelope.Overhead) ?? new byte[capacity + ObjectEnvelope.Overhead];
 
     /// <summary>The size of the payload; at first the capacity.</summary>
     public int Length { get; set; } = capacity;
@@ -17,5 +20,5 @@ internal sealed class ObjectBuffer(int capacity) : IDisposable
     public Memory<byte> Whole => _array.AsMemory(0, Length + ObjectEnvelope.Overhead);
 
     /// <inheritdoc/>
-    public void Dispose() => ArrayPool<byte>.Shared.Return(_array);
+    public void Dispose() => _pool?.Return(_array);
 }

@@ -1,3 +1,4 @@
+using Kv.Actors.Model;
 using Kv.Persistence.Io;
 using Kv.Persistence.Objects;
 using static System.FormattableString;
@@ -9,7 +10,7 @@ namespace Kv.Actors.ContinuousBackups;
 internal sealed class TimelineInspection(Timeline timeline)
 {
     /// <summary>The number of objects that are downloaded at the same time. Most have at most <see cref="SegmentFolder.PartBytes"/>.</summary>
-    private const int ParallelReads = 16;
+    private static readonly int _parallelReads = (int)Math.Max(1, MemoryBudget.OfProcess.ValueBytes / SegmentFolder.PartBytes);
 
     private readonly Dictionary<string, string> _unusable = [];
     private readonly Dictionary<BaseObject, SegmentPart[]> _parts = [];
@@ -124,7 +125,7 @@ internal sealed class TimelineInspection(Timeline timeline)
             }
         }
 
-        foreach (var batch in objects.Chunk(ParallelReads))
+        foreach (var batch in objects.Chunk(_parallelReads))
         {
             foreach (var unusable in (await Task.WhenAll(batch.Select(CheckAsync)).ConfigureAwait(false)).OfType<UnusableObjectException>())
             {

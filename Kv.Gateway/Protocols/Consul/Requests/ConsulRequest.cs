@@ -51,6 +51,9 @@ internal sealed class ConsulRequest
     /// <summary>The size limit of the response to a GET.</summary>
     public long MaxResponseBytes { get; init; } = long.MaxValue;
 
+    /// <summary>Counts a large body until the request is answered.</summary>
+    public ResponseBudget? BodyBudget { get; init; }
+
     /// <summary>Measures the time that the filter takes; null for the system's clock.</summary>
     public TimeProvider? Clock { get; init; }
 
@@ -196,6 +199,7 @@ internal sealed class ConsulRequest
             throw TooLarge(declared);
         }
 
+        Reserve(declared ?? 0);
         var body = new byte[declared ?? 0];
         var length = 0;
         var reader = Http.Request.BodyReader;
@@ -211,6 +215,7 @@ internal sealed class ConsulRequest
 
             if (length + more > body.Length)
             {
+                Reserve(length + more);
                 Array.Resize(ref body, Math.Max(length + more, (int)Math.Min(maxBytes, 2L * body.Length)));
             }
 
@@ -258,6 +263,14 @@ internal sealed class ConsulRequest
         catch (InvalidOperationException)                      // JsonElement throws it for an unpaired surrogate such as \ud800
         {
             throw ConsulRefusal.BadRequest($"{failure}: invalid JSON: a text has half of a surrogate pair");
+        }
+    }
+
+    private void Reserve(long bodyBytes)
+    {
+        if (BodyBudget?.TryGrowTo(bodyBytes) == false)
+        {
+            throw BodyBudget.Refusal!;
         }
     }
 

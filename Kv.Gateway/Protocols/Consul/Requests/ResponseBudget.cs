@@ -1,3 +1,4 @@
+using Kv.Actors.Model;
 using Kv.Gateway.Http2;
 
 namespace Kv.Gateway.Consul.Requests;
@@ -28,8 +29,7 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
             return true;
         }
 
-        var mayFinish = _held > 0 && maxBytes == long.MaxValue;        // a response without a limit would otherwise be refused for its own size
-        Refusal = bytes > maxBytes ? TooLarge(maxBytes) : !mayFinish && memory?.HasRoomFor(bytes - _held) == false ? NoRoom : null;
+        Refusal = Check(bytes);
         if (Refusal is null)
         {
             memory?.Hold(bytes - _held);
@@ -44,5 +44,23 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
     {
         memory?.Hold(-_held);
         _held = 0;
+    }
+
+    private ConsulRefusal? Check(long bytes)
+    {
+        if (bytes > maxBytes)
+        {
+            return TooLarge(maxBytes);
+        }
+
+        var isUnlimited = maxBytes == long.MaxValue;
+        var fitting = MemoryBudget.OfProcess.JsonResponseBytes;
+        if (isUnlimited && bytes > fitting)
+        {
+            return ConsulRefusal.TooLarge($"the response would have more than the {fitting} bytes that this member has memory for: ask for less at a time");
+        }
+
+        var mayFinish = isUnlimited && _held > 0 && memory?.IsVeryShort != true;   // it would otherwise be refused for its own size
+        return mayFinish || memory?.HasRoomFor(bytes - _held) != false ? null : NoRoom;
     }
 }

@@ -18,7 +18,8 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
     : ICallMonitor
 {
     /// <summary>Error for a client that leaves responses unread while memory is short.</summary>
-    public const string BehindText = "too many unread responses: request less at a time, with a limit or with RangeStream";
+    public const string BehindText =
+        "too many unread responses: request less at a time, with a limit or with RangeStream; large requests count too (kv.limits.response-bytes)";
 
     private readonly LogRateLimiter _slowCallLines = new(clock);
 

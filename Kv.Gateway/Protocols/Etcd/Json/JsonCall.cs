@@ -1,8 +1,8 @@
 using System.Buffers;
-using System.IO.Pipelines;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
+using Kv.Actors.Model;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
@@ -31,7 +31,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     /// <summary>
     /// JSON size above which a unary response is sent in parts, to save memory. Stream messages are sent whole, because clients parse them one by one.
     /// </summary>
-    private const int PartBytes = 4 * 1024 * 1024;
+    private static readonly long _partBytes = 4 * MemoryBudget.OfProcess.ClientQueueBytes;
 
     /// <summary>Extra bytes in the initial buffer for the JSON overhead of a small message.</summary>
     private const int RoomForNames = 512;
@@ -79,7 +79,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
         var reading = call is null ? Task.CompletedTask : ReadAsync(requests, call, returned.Token);
         try
         {
-            await AnswerAsync(transport.Answer).ConfigureAwait(false);
+            await AnswerAsync(transport).ConfigureAwait(false);
             if (transport.Status is { StatusCode: not StatusCode.OK } failed)
             {
                 await RefuseAsync(http, failed, IsStream).ConfigureAwait(false);
@@ -183,8 +183,9 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     }
 
     /// <summary>Writes the service's messages until there are no more.</summary>
-    private async Task AnswerAsync(PipeReader answer)
+    private async Task AnswerAsync(JsonTransport transport)
     {
+        var answer = transport.Answer;
         while (true)
         {
             var read = await answer.ReadAsync(http.RequestAborted).ConfigureAwait(false);
@@ -194,6 +195,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
                 await WriteAsync(message).ConfigureAwait(false);
             }
 
+            transport.Sent(read.Buffer.Length - rest.Length);
             answer.AdvanceTo(rest.Start, rest.End);
             if (read.IsCompleted)
             {
@@ -223,7 +225,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
             http.Response.Headers[$"{MetadataPrefix}Content-Type"] = "application/grpc";
         }
 
-        var document = new ArrayBufferWriter<byte>((int)Math.Min(PartBytes, message.Length * 3 / 2) + RoomForNames);
+        var document = new ArrayBufferWriter<byte>((int)Math.Min(_partBytes, message.Length * 3 / 2) + RoomForNames);
         _json.Reset(document);
         if (IsStream)
         {
@@ -235,7 +237,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
         var fields = new JsonMessageWriter(_json, message, method.OutputType);
         while (fields.WriteNext())
         {
-            if (!IsStream && document.WrittenCount + _json.BytesPending > PartBytes)
+            if (!IsStream && document.WrittenCount + _json.BytesPending > _partBytes)
             {
                 isInParts = true;
                 await SendAsync(document, isOnly: false).ConfigureAwait(false);

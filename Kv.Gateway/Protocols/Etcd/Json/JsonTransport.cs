@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Grpc.Core;
+using Kv.Actors.Model;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
@@ -7,7 +8,7 @@ using Kv.Gateway.Http2.Calls;
 namespace Kv.Gateway.Json;
 
 /// <summary>Connects a gRPC call to its JSON API request, and buffers the call's messages until they are converted.</summary>
-/// <param name="memory">Accounts for a unary response, which is buffered whole. A large response is refused while memory is short.</param>
+/// <param name="memory">Accounts for the messages, which are buffered whole. A large one is refused while memory is short.</param>
 internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers, ClientMemory memory)
     : HttpCallClient(http, headers), ICallTransport, IDisposable
 {
@@ -63,25 +64,24 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
     /// <inheritdoc/>
     public Task SendMessage(DataWriter message, bool isFollowed)
     {
-        if (_isOver || _http.RequestAborted.IsCancellationRequested)
+        if (message.Length > MemoryBudget.OfProcess.JsonMessageBytes || (!memory.HasRoomFor(message.Length) && memory.IsVeryShort))
         {
-            return Task.FromCanceled(new CancellationToken(canceled: true));
+            var text = $"kvactors: the member has no memory for a JSON message of {message.Length} bytes: watch with fragment, or use gRPC";
+            return Task.FromException(new RpcException(new Status(StatusCode.ResourceExhausted, text)));
         }
 
-        message.CopyTo(_answer.Writer);
-        return isFollowed ? Task.CompletedTask : _answer.Writer.FlushAsync(_http.RequestAborted).AsTask();
+        return Write(message, isFollowed);
     }
 
     /// <inheritdoc/>
     public bool SendOnlyMessage(DataWriter message, Metadata? trailers)
     {
-        if (!memory.HasRoomFor(message.Length))
+        if (message.Length > MemoryBudget.OfProcess.JsonResponseBytes || !memory.HasRoomFor(message.Length))
         {
             return false;
         }
 
-        memory.Hold(_held = message.Length);
-        _ = SendMessage(message, isFollowed: false);
+        _ = Write(message, isFollowed: false);
         SendStatus(Status.DefaultSuccess, trailers);
         return true;
     }
@@ -110,6 +110,27 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
         _answer.Reader.Complete();
     }
 
+    /// <summary>Releases the memory of messages that were converted and sent.</summary>
+    public void Sent(long bytes) => Count(-bytes);
+
     /// <inheritdoc/>
-    public void Dispose() => memory.Hold(-_held);
+    public void Dispose() => Count(-Volatile.Read(ref _held));
+
+    private void Count(long bytes)
+    {
+        Interlocked.Add(ref _held, bytes);
+        memory.Hold(bytes);
+    }
+
+    private Task Write(DataWriter message, bool isFollowed)
+    {
+        if (_isOver || _http.RequestAborted.IsCancellationRequested)
+        {
+            return Task.FromCanceled(new CancellationToken(canceled: true));
+        }
+
+        Count(message.Length);
+        message.CopyTo(_answer.Writer);
+        return isFollowed ? Task.CompletedTask : _answer.Writer.FlushAsync(_http.RequestAborted).AsTask();
+    }
 }

@@ -1,0 +1,112 @@
+using System.Net;
+using System.Net.Http.Json;
+using Etcdserverpb;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Interop.Tenants;
+using Kv.Interop.ZooKeeper;
+using Kv.Testing;
+using Kv.Testing.Scheduling;
+using Xunit;
+
+namespace Kv.Interop.SmallMachines;
+
+/// <summary>Sends a member with 256 MiB more than it has memory for. Disposing the member checks that it has never run out.</summary>
+[Heavy]
+public sealed class LargeRequestTests : IDisposable
+{
+    private const int Megabyte = 1_000_000;
+
+    private readonly HttpClient _http = new();
+
+    public void Dispose() => _http.Dispose();
+
+    [InteropFact("memory-limit")]
+    public async Task Json_that_does_not_fit_is_refused_with_advice()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var client = new StoreClient(member.Server);
+        await client.PutAsync(keys: 50_000, valueBytes: 3000);
+        var all = new { key = StoreClient.First.ToBase64(), range_end = StoreClient.End.ToBase64(), prev_kv = true };
+        var consul = $"http://127.0.0.1:{member.ConsulPort}/v1";
+
+        await AssertRefusedAsync(_http.PostAsJsonAsync($"{member.Server.Url}/v3/kv/range", all));
+        await AssertRefusedAsync(_http.GetAsync(new Uri($"{consul}/kv/?recurse")));
+        await AssertRefusedAsync(_http.PutAsJsonAsync($"{consul}/txn", new[] { new { KV = new { Verb = "get-tree", Key = "0" } } }));
+        var names = await _http.GetFromJsonAsync<string[]>($"{consul}/kv/?keys");
+        Assert.Equal(50_000, names!.Length);
+
+        using var create = new HttpRequestMessage(HttpMethod.Post, $"{member.Server.Url}/v3/watch");
+        create.Content = JsonContent.Create(new { create_request = all });
+        using var watch = await _http.SendAsync(create, HttpCompletionOption.ResponseHeadersRead);
+        await client.Keys.DeleteRangeAsync(new DeleteRangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End });
+        Assert.Contains("watch with fragment", await watch.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [InteropFact("memory-limit")]
+    public async Task Large_writes_of_many_clients_are_stored_or_refused()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var session = await TreeSession.OpenAsync(member.ZooKeeperPort);
+        Assert.Equal([0], await session.CallAsync(TreeSession.Create("/large")));
+
+        foreach (var writeAsync in (Func<SmallMember, Task<bool>>[])[TryPutAsync, TrySetDataAsync, TryPutAsync, TrySetDataAsync])
+        {
+            await Task.WhenAll(Enumerable.Range(0, 150).Select(_ => writeAsync(member)));
+            await Eventually.HoldsAsync(() => writeAsync(member));
+        }
+
+        await member.KillAndRestartAsync();
+        Assert.True(await TryPutAsync(member));
+    }
+
+    [InteropFact("memory-limit")]
+    public async Task A_large_catalog_raises_the_alarm()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        var meta = Enumerable.Range(0, 60).ToDictionary(static number => $"m{number}", static _ => new string('x', 500));
+        var answer = "true";
+        for (var number = 0; number < 5000 && answer == "true"; number++)
+        {
+            var registration = new { Node = $"n{number}", Address = "127.0.0.1", Service = new { Service = "web", Meta = meta } };
+            using var response = await _http.PutAsJsonAsync($"http://127.0.0.1:{member.ConsulPort}/v1/catalog/register", registration);
+            answer = await response.Content.ReadAsStringAsync();
+        }
+
+        Assert.Equal("etcdserver: mvcc: database space exceeded", answer);
+        await member.Server.LogHasAsync("the keys do not fit into memory");
+    }
+
+    private static async Task AssertRefusedAsync(Task<HttpResponseMessage> request)
+    {
+        using var response = await request;
+        Assert.Contains(response.StatusCode, (HttpStatusCode[])[HttpStatusCode.RequestEntityTooLarge, HttpStatusCode.TooManyRequests]);
+        Assert.Contains("less at a time", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    private static async Task<bool> TryPutAsync(SmallMember member)
+    {
+        using var client = new StoreClient(member.Server);
+        try
+        {
+            await client.Keys.PutAsync(new PutRequest { Key = StoreClient.First, Value = UnsafeByteOperations.UnsafeWrap(new byte[Megabyte]) });
+            return true;
+        }
+        catch (RpcException)
+        {
+            return false;
+        }
+    }
+
+    private static async Task<bool> TrySetDataAsync(SmallMember member)
+    {
+        using var connection = await WireConnection.OpenAsync(member.ZooKeeperPort);
+        await connection.SendAsync(Wire.Frame(0, 0L, 40_000, 0L, new byte[16]));
+        await connection.ReceiveAsync();
+        await connection.SendAsync(TreeSession.SetData("/large", Megabyte).Frame(xid: 1));
+        return await connection.ReceiveAsync() is not null;
+    }
+}
