@@ -74,7 +74,7 @@ public sealed partial class MetricsAlertTests : IDisposable
         await using var disk = await FreezableDisk.MountAsync(Path.Combine(_folder, "disk"), megabytes: 200);
         var (cert, key) = _certificates.Make("member", DateTimeOffset.UtcNow.AddDays(3), "127.0.0.1");
         var (metrics, hocon) = ($"127.0.0.1:{FreePorts.Next()}", Path.Combine(_folder, "small.conf"));
-        await File.WriteAllTextAsync(hocon, "kv.events.quota-bytes = 64 KiB, kv.store.key-memory-bytes = 800");
+        await File.WriteAllTextAsync(hocon, "kv.events.quota-bytes = 64 KiB, kv.store.key-memory-bytes = 12000");
         await using var server = await KvServer.StartUnderAsync(
             ["prlimit", "--nofile=1000"], "--data-dir", Path.Combine(disk.Folder, "data"), $"--cert-file={cert}", $"--key-file={key}",
             $"--listen-metrics-urls=http://{metrics}", "--quota-backend-bytes=200000", "--audit-log-path=/dev/full",
@@ -83,10 +83,12 @@ public sealed partial class MetricsAlertTests : IDisposable
         await using var prometheus = await StartPrometheusAsync([metrics]);
         using var over = new CancellationTokenSource();
         await PutAsync(server.Url, bytes: 60_000, key: "akka/events/cart/0000000000000001");
+        await PutAsync(server.Url, bytes: 1, key: new string('k', 10_000));
         var traffic = WriteAsync(server.Url, over.Token, bytes: 30_000);           // soon more than the quota allows
         using var clients = new Clients(server.Port, count: 800);
         await prometheus.FiredAsync(
-            "KvCertificateEnds", "KvFilesNearlyUsedUp", "KvAuditLost", "KvBackupOld", "KvNearlyFull", "KvEventsNearlyFull", "KvKeyMemoryNearlyFull", "KvAlarm");
+            "KvCertificateEnds", "KvFilesNearlyUsedUp", "KvAuditLost", "KvBackupOld", "KvNearlyFull", "KvEventsNearlyFull",
+            "KvKeyMemoryNearlyFull", "KvAlarm");
         await over.CancelAsync();
         await traffic;
 
