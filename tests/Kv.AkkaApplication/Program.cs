@@ -44,6 +44,7 @@ app.MapGet("/status", static async (HealthCheckService checks) =>
     (await checks.CheckHealthAsync().ConfigureAwait(false)).Entries.TryGetValue("kv-cluster", out var check) ? check.Status.ToString() : "");
 app.MapGet("/members", static (ActorSystem system) =>
     $"{Akka.Cluster.Cluster.Get(system).State.Members.Count(static member => member.Status == Akka.Cluster.MemberStatus.Up)}");
+app.MapGet("/known", static (ActorSystem system) => $"{Akka.Cluster.Cluster.Get(system).State.Members.Count}");
 await app.RunAsync().ConfigureAwait(false);
 
 static async Task<IResult> AskAsync(ActorRegistry actors, string id, object message)

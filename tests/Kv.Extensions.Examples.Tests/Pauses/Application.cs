@@ -18,6 +18,7 @@ internal sealed class Application : IAsyncDisposable
     /// <param name="arguments">Its arguments, besides the URL.</param>
     public Application(string program, params string[] arguments)
     {
+        Program = program;
         Arguments = arguments;
         _process = BackgroundProcess.Start("dotnet", [program, "--urls", _url, .. arguments], line =>
         {
@@ -36,6 +37,8 @@ internal sealed class Application : IAsyncDisposable
     public static string Current => Path.Combine(
         KvServer.Repository(), "tests", "Kv.AkkaApplication", "bin", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name,
         new DirectoryInfo(AppContext.BaseDirectory).Name, "Kv.AkkaApplication.dll");
+
+    public string Program { get; }
 
     public string[] Arguments { get; }
 

@@ -91,7 +91,10 @@ internal sealed class Deployment(bool isEmbedded, int members = 3, bool hasProxi
     }
 
     /// <summary>Waits until every running application sees exactly the running applications as members.</summary>
-    public Task FormedAsync() => Eventually.HoldsAsync(HasFormedAsync);
+    public Task FormedAsync() => Eventually.HoldsAsync(() => AllCountTheRunningAsync("/members"));
+
+    /// <summary>Waits until every running application has removed the others, which happens some time after they are downed.</summary>
+    public Task RemovedAsync() => Eventually.HoldsAsync(() => AllCountTheRunningAsync("/known"));
 
     public Customers StartCustomers(int entities) => new(() => [.. Applications.Where(any => any.Runs && any != Unreachable)], entities);
 
@@ -141,10 +144,10 @@ internal sealed class Deployment(bool isEmbedded, int members = 3, bool hasProxi
         }
     }
 
-    private async Task<bool> HasFormedAsync()
+    private async Task<bool> AllCountTheRunningAsync(string path)
     {
         var running = Applications.Where(static any => any.Runs).ToList();
-        var counts = await Task.WhenAll(running.Select(static any => any.AskAsync(HttpMethod.Get, "/members")));
+        var counts = await Task.WhenAll(running.Select(any => any.AskAsync(HttpMethod.Get, path)));
         return counts.All(count => count == $"{running.Count}");
     }
 }

@@ -275,6 +275,13 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         async Task<Application> ReplaceAsync(Application application, string program, Func<Application, Task> end)
         {
             await end(application);
+
+            // Release 0.1.0 downs an address until it learns of the node's removal, and so can down the node's successor.
+            if (deployment.Applications.Any(any => any.Runs && any.Program == released))
+            {
+                await deployment.RemovedAsync();
+            }
+
             var next = deployment.Start(program, application.Arguments);
             expected[expected.IndexOf(application)] = next;
             await deployment.FormedAsync();

@@ -213,7 +213,12 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
                 ((IRemoteActorRefProvider)((ExtendedActorSystem)Context.System).Provider).Quarantine(address, member.Uid);
             }
 
-            _cluster.Down(address);
+            // Akka downs whichever node has the address. A node that is down may be removed at any moment, and its successor admitted.
+            var needsDowning = _cluster.State.Members.Any(known => known.UniqueAddress.Uid == member.Uid && known.Status != MemberStatus.Down);
+            if (needsDowning)
+            {
+                _cluster.Down(address);
+            }
         }
     }
 
