@@ -24,8 +24,10 @@ public sealed partial class ManualTests
         await server.LogHasAsync("\"msg\":\"alarm raised\",\"alarm\":\"NOSPACE\",\"from\":\"");
         var printed = await RunAsync(
             [
-                Section("Back up").First(static block => block.Contains("snapshot save", StringComparison.Ordinal)),
-                RestoreCommand.Match(Page("recovery.md")).Value, Section("The store is full").First(), "etcdctl put large small",
+                Manual.Commands("operating/backups.md", "Save a snapshot").Single(),
+                RestoreCommand.Match(Page("restore.md")).Value,
+                Manual.Commands("operating/recovery.md", "The store is full").Single(),
+                "etcdctl put large small",
             ]);
         Assert.EndsWith("OK\n", printed, StringComparison.Ordinal);
         Assert.True(Directory.Exists(Path.Combine(server.Scratch, "new", "member", "snap")), printed);
@@ -40,19 +42,8 @@ public sealed partial class ManualTests
             variables: variables)).Succeeded();
     }
 
-    [GeneratedRegex(@"(?<=\n```bash\n).*?(?=\n```)", RegexOptions.Singleline)]
-    private static partial Regex Block { get; }
-
     [GeneratedRegex("(?<=`)etcdutl snapshot restore [^`]+")]
     private static partial Regex RestoreCommand { get; }
 
     private static string Page(string name) => File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Docs", name));
-
-    /// <summary>The commands of a section of the page about recovery.</summary>
-    private static IEnumerable<string> Section(string title)
-    {
-        var page = Page("recovery.md");
-        var section = page[(page.IndexOf($"\n## {title}\n", StringComparison.Ordinal) + 1)..];
-        return Block.Matches(section).Select(static block => block.Value);
-    }
 }
