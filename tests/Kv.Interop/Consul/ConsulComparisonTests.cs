@@ -5,7 +5,7 @@ namespace Kv.Interop.Consul;
 
 /// <summary>
 /// Sends the same calls to Consul 1.7.3 and to this service and compares the answers: status, headers and bodies.
-/// <c>docs/guides/consul.md</c> names the differences.
+/// <c>docs/reference/consul.md</c> names the differences.
 /// </summary>
 public sealed class ConsulComparisonTests
 {
