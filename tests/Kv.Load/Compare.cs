@@ -68,7 +68,8 @@ internal static class Compare
         return $"{members}{ours.Security.Title}{rounds}, {warm}; median (min..max); ratio: {ours.Name} to {theirs.Name}";
     }
 
-    private static async Task<(List<Result> Ours, List<Result> Theirs)> RunAsync(ServerKind ours, ServerKind theirs, Workload workload, Plan plan)
+    /// <summary>Starts both servers and returns the rounds of one workload on each.</summary>
+    public static async Task<(List<Result> Ours, List<Result> Theirs)> RunAsync(ServerKind ours, ServerKind theirs, Workload workload, Plan plan)
     {
         using var a = await StartedServer.StartAsync(ours, plan.DataRoot, plan.Members);
         using var b = await StartedServer.StartAsync(theirs, plan.DataRoot, plan.Members);

@@ -6,6 +6,7 @@ using Kv.Load.Beside;
 using Kv.Load.Clients;
 using Kv.Load.Consul;
 using Kv.Load.Events;
+using Kv.Load.Figures;
 using Kv.Load.Latency;
 using Kv.Load.Servers;
 using Kv.Load.Tenants;
@@ -271,6 +272,7 @@ workloads.SetAction(_ => Console.WriteLine(list));
 return await new RootCommand($"Load generator for anything that speaks the etcd v3 API.\n\n{list}")
 {
     compare,
+    FiguresCommand.Create(rounds, dataRoot),
     LatencyCommand.Create(rounds, gateway, baseline, flags, dataRoot),
     run,
     beside,

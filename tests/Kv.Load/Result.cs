@@ -8,6 +8,9 @@ namespace Kv.Load;
 /// <param name="BytesPerOp">Bytes per operation that the whole machine wrote to the server's data disk.</param>
 internal sealed record Result(double OpsPerSecond, double P50, double P99, double CpuMicroseconds, double BytesPerOp)
 {
+    /// <summary>Number of operations, if a meter counted them.</summary>
+    public long Operations { get; init; }
+
     /// <summary>Additional figures of the workload. Every run has the same names in the same order.</summary>
     public IReadOnlyList<Figure> Figures { get; init; } = [];
 

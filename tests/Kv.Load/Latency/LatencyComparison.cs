@@ -44,6 +44,18 @@ internal sealed class LatencyComparison(Plan plan)
         return failures;
     }
 
+    /// <summary>Measures a single row on new clusters, without printing a table.</summary>
+    public async Task<(LatencyResult Ours, LatencyResult Theirs)> MeasureAsync(ServerKind ours, ServerKind theirs, LatencyRow row)
+    {
+        using var a = new DelayedCluster(ours, plan.DataRoot);
+        using var b = new DelayedCluster(theirs, plan.DataRoot);
+        await Task.WhenAll(a.FindLeaderAsync(), b.FindLeaderAsync());
+        await WarmUpAsync(a);
+        await WarmUpAsync(b);
+        var results = await MeasureAsync([a, b], row);
+        return (results[0], results[1]);
+    }
+
     /// <summary>Lets every member serve puts and gets without delays, so that their code is compiled.</summary>
     private async Task WarmUpAsync(DelayedCluster cluster)
     {

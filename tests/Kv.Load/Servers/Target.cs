@@ -7,8 +7,6 @@ namespace Kv.Load.Servers;
 /// <summary>A server to measure: its addresses, and the figures of the kernel and of its <c>/metrics</c>.</summary>
 internal abstract class Target
 {
-    private const double TicksPerSecond = 100;                  // USER_HZ, fixed for user space on Linux
-
     /// <summary>The name in the table of results.</summary>
     public abstract string Name { get; }
 
@@ -28,17 +26,7 @@ internal abstract class Target
     public abstract string? Folder { get; }
 
     /// <summary>User and system time used so far, in seconds, counted in hundredths; of a cluster, all members' together.</summary>
-    public virtual double CpuSeconds()
-    {
-        if (ProcessId is not { } id)
-        {
-            return double.NaN;
-        }
-
-        var stat = File.ReadAllText($"/proc/{id}/stat");
-        var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-        return (double.Parse(fields[11], CultureInfo.InvariantCulture) + double.Parse(fields[12], CultureInfo.InvariantCulture)) / TicksPerSecond;
-    }
+    public virtual double CpuSeconds() => ProcessId is { } id ? ProcessStat.Read($"/proc/{id}").CpuSeconds : double.NaN;
 
     /// <summary>Bytes that all processes have written to the server's data disk; NaN if that disk is unknown.</summary>
     /// <remarks>

@@ -32,6 +32,9 @@ internal static class KvWorkloads
             (server, time) => Closed(server, time, 100, 1000, Txn, static (i, s) => MakeTxn(s, i % 1000))),
     ];
 
+    /// <summary>The workload of that name in <see cref="All"/>.</summary>
+    public static Workload Named(string name) => All.Single(workload => workload.Name == name);
+
     /// <summary>Puts <paramref name="count"/> keys of 256-byte values under <paramref name="prefix"/>.</summary>
     public static async Task FillAsync(Target server, string prefix, long count)
     {

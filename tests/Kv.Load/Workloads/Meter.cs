@@ -19,5 +19,6 @@ internal sealed class Meter(Target target)
         latencies.Quantile(0.5),
         latencies.Quantile(0.99),
         (target.CpuSeconds() - _cpu) * 1e6 / operations,
-        (target.BytesWritten() - _bytes) / operations);
+        (target.BytesWritten() - _bytes) / operations)
+    { Operations = operations };
 }
