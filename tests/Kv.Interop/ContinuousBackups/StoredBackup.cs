@@ -5,17 +5,15 @@ namespace Kv.Interop.ContinuousBackups;
 /// <summary>A temporary copy of the continuous backup that <c>DataFormats/make-continuous</c> has written.</summary>
 internal sealed class StoredBackup : IDisposable
 {
-    private static readonly string _prefix = Path.Combine(AppContext.BaseDirectory, "DataFormats", "continuous-1");
+    private readonly string _prefix;
 
-    private StoredBackup()
-    {
-    }
+    private StoredBackup(string name) => _prefix = Path.Combine(AppContext.BaseDirectory, "DataFormats", name);
 
     /// <summary>The output of <c>DataFormats/describe</c> for the latest state.</summary>
-    public static string Latest => File.ReadAllText($"{_prefix}.txt");
+    public string Latest => File.ReadAllText($"{_prefix}.txt");
 
     /// <summary>The revision of the last state before the encryption began, and its description.</summary>
-    public static (string Revision, string Description) Earlier =>
+    public (string Revision, string Description) Earlier =>
         File.ReadAllText($"{_prefix}-earlier.txt").Split('\n', 2) is [var revision, var description] ? (revision, description) : default;
 
     /// <summary>The folder with the backup and its key file.</summary>
@@ -25,10 +23,10 @@ internal sealed class StoredBackup : IDisposable
 
     public string KeyFlag => $"--backup-key-file={Folder}/keys";
 
-    public static async Task<StoredBackup> UnpackAsync()
+    public static async Task<StoredBackup> UnpackAsync(string name = "continuous-1")
     {
-        var backup = new StoredBackup();
-        (await Command.RunAsync("tar", ["-xzf", $"{_prefix}.tar.gz", "-C", backup.Folder])).Succeeded();
+        var backup = new StoredBackup(name);
+        (await Command.RunAsync("tar", ["-xzf", $"{backup._prefix}.tar.gz", "-C", backup.Folder])).Succeeded();
         return backup;
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Kv.Interop.Tenants;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -30,12 +31,27 @@ public sealed partial class StoredBackupTests : IAsyncLifetime
     [InteropFact("etcdctl")]
     public async Task The_released_format_is_restored_with_all_its_keys_revisions_leases_and_users()
     {
-        var (revision, earlier) = StoredBackup.Earlier;
+        var (revision, earlier) = _backup.Earlier;
         var restored = await Task.WhenAll(
             RestoreAsync("root:change-me", $"--restore-from={_backup.Location}"),
             RestoreAsync("", $"--restore-from={_backup.Location}", $"--restore-to={revision}"));
-        Assert.Equal(StoredBackup.Latest, restored[0]);
+        Assert.Equal(_backup.Latest, restored[0]);
         Assert.Equal(earlier, restored[1]);
+    }
+
+    [InteropFact("etcdctl")]
+    public async Task A_backup_of_data_version_4_is_restored_with_its_tenant_and_its_checks_are_read()
+    {
+        using var backup = await StoredBackup.UnpackAsync("continuous-1-version-4");
+        var last = RevisionOf(backup.Find("*.kvlog")[^1]);
+        var listed = (await BackupsAsync(backup.Location, backup.KeyFlag, "--verify")).Succeeded();
+        Assert.Contains($"newest point that the cluster has verified: revision {last} ", listed, StringComparison.Ordinal);
+
+        await using var earlier = await StartAsync(backup, $"--restore-from={backup.Location}", $"--restore-to={backup.Earlier.Revision}");
+        Assert.Equal(backup.Earlier.Description, await DescribeAsync(earlier, ""));
+        await using var latest = await StartAsync(backup, $"--restore-from={backup.Location}");
+        Assert.Equal(backup.Latest, await DescribeAsync(latest, "root:change-me"));
+        Assert.Contains("shop/", await latest.RunAsync("kvactors tenant show shop --user root:change-me"), StringComparison.Ordinal);
     }
 
     [InteropFact("tar")]
@@ -47,9 +63,9 @@ public sealed partial class StoredBackupTests : IAsyncLifetime
         Assert.Matches(@"members: one=http://127\.86\.4\.1:23380\s+encryption keys: none, [0-9a-f]{8}\s", listed);
         Assert.Matches($@"takes revision {last} \(\S+\) of {Regex.Escape(timeline)}", listed);
 
-        var verified = (await BackupsAsync(timeline, "--verify", _backup.KeyFlag, "--restore-to", StoredBackup.Earlier.Revision)).Succeeded();
+        var verified = (await BackupsAsync(timeline, "--verify", _backup.KeyFlag, "--restore-to", _backup.Earlier.Revision)).Succeeded();
         Assert.Contains($"replayed to revision {last}: ", verified, StringComparison.Ordinal);
-        Assert.Contains($"takes revision {StoredBackup.Earlier.Revision} ", verified, StringComparison.Ordinal);
+        Assert.Contains($"takes revision {_backup.Earlier.Revision} ", verified, StringComparison.Ordinal);
         Assert.Empty(Directory.GetDirectories(Temporary));
 
         var withoutKey = await BackupsAsync(_backup.Location);
@@ -89,7 +105,7 @@ public sealed partial class StoredBackupTests : IAsyncLifetime
     [InteropFact("etcdctl")]
     public async Task An_export_has_the_state_of_its_point_and_a_failed_one_leaves_nothing()
     {
-        var (folder, (revision, earlier)) = (Directory.CreateDirectory(Path.Combine(_backup.Folder, "out")).FullName, StoredBackup.Earlier);
+        var (folder, (revision, earlier)) = (Directory.CreateDirectory(Path.Combine(_backup.Folder, "out")).FullName, _backup.Earlier);
         var file = Path.Combine(folder, "point.db");
         var refused = await BackupsAsync(_backup.Location, $"--export={file}");
         Assert.Equal(1, refused.ExitCode);
@@ -124,15 +140,26 @@ public sealed partial class StoredBackupTests : IAsyncLifetime
         return [.. RangeRow.Matches(output).Select(static row => (Number(row.Groups[1]), Number(row.Groups[2]), Number(row.Groups[3])))];
     }
 
-    /// <summary>Restores a member, and describes its state.</summary>
-    private async Task<string> RestoreAsync(string user, params string[] flags)
+    private static async Task<KvServer> StartAsync(StoredBackup backup, params string[] flags)
     {
-        await using var server = KvServer.Prepare(
-            "one", ["--initial-advertise-peer-urls=http://127.86.4.1:23380", "--restore-bump-revision=false", _backup.KeyFlag, .. flags]);
+        var server = KvServer.Prepare(
+            "one", ["--initial-advertise-peer-urls=http://127.86.4.1:23380", "--restore-bump-revision=false", backup.KeyFlag, .. flags]);
         await server.LaunchAsync();
+        return server;
+    }
+
+    private static async Task<string> DescribeAsync(KvServer server, string user)
+    {
         var describe = Path.Combine(AppContext.BaseDirectory, "DataFormats", "describe");
         Dictionary<string, string> login = user.Length > 0 ? new() { ["ETCDCTL_USER"] = user } : [];
         return (await Command.RunAsync("bash", [describe, server.Endpoint, "40"], variables: login)).Succeeded();
+    }
+
+    /// <summary>Restores a member, and describes its state.</summary>
+    private async Task<string> RestoreAsync(string user, params string[] flags)
+    {
+        await using var server = await StartAsync(_backup, flags);
+        return await DescribeAsync(server, user);
     }
 
     private Task<CommandResult> BackupsAsync(params string[] arguments) => Command.RunAsync(

@@ -12,7 +12,7 @@ public static class ReleasedBuild
     /// <summary>The commit of the first release.</summary>
     public const string First = "ddbda3be2724770782b931db5d8c25825b437be8";
 
-    /// <summary>The commit of the latest release, 0.2.0.</summary>
+    /// <summary>The commit of the latest release before this one, 0.2.0.</summary>
     public const string Latest = "94b935b1b1da96b466cae11f139ff8455280e43b";
 
     /// <summary>The commit of release 0.1.0, the last that writes data format 1.</summary>
