@@ -71,7 +71,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
     {
         lock (_gate)
         {
-            if (stream.IsOutputOver)
+            if (stream.IsOutputOver || memory.IsEvicted)
             {
                 return Task.FromCanceled(new CancellationToken(canceled: true));
             }
@@ -229,6 +229,15 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
 
         data.MoveTo(stream.Waiting ??= new DataQueue());
         Count(stream);
+        if (memory.IsEvicted)
+        {
+            // Closing the connection needs the thread pool, where hundreds of further responses may be built first.
+            Disconnect();
+            stream.Waiting.Clear();
+            Count(stream);
+            return;
+        }
+
         Queue(stream);
     }
 

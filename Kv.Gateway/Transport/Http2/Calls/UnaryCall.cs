@@ -78,16 +78,18 @@ internal sealed class UnaryMethod<TRequest, TResponse>(
 
         private void Answer()
         {
-            if (!_answered!.IsCompletedSuccessfully)
+            var answered = _answered!;
+            _answered = null;                                  // the call may outlive its response, whose memory is then no longer counted
+            if (!answered.IsCompletedSuccessfully)
             {
-                Fail(_answered.Exception?.InnerException ?? new OperationCanceledException());
+                Fail(answered.Exception?.InnerException ?? new OperationCanceledException());
                 return;
             }
 
             DataWriter message;
             try
             {
-                message = _method.Write(_answered.Result);
+                message = _method.Write(answered.Result);
             }
             catch (Exception failure)
             {
