@@ -7,7 +7,6 @@ using Akka.Event;
 using Akka.Hosting;
 using Kv.Client;
 using Kv.Client.Testing;
-using Kv.Hosting;
 using Kv.Testing;
 using Xunit;
 
