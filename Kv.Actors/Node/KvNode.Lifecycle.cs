@@ -10,6 +10,9 @@ namespace Kv.Actors.Node;
 /// <content>The order in which a member's features start, and in which the member stops.</content>
 public sealed partial class KvNode
 {
+    /// <summary>The time for which a stop waits for a running checkpoint. The disk may hang, and the log has all of its data.</summary>
+    private static readonly TimeSpan _checkpointWait = TimeSpan.FromSeconds(5);
+
     /// <summary>Starts the features, and begins to answer other members' calls.</summary>
     internal void Start()
     {
@@ -69,6 +72,7 @@ public sealed partial class KvNode
     public async ValueTask DisposeAsync()
     {
         WriteReleaseFile();                                    // before the first await: a simulation cannot repeat work on the thread pool
+        var storage = StorageExtension.For(System);
         foreach (var feature in _features)
         {
             await feature.StopAsync().ConfigureAwait(false);
@@ -100,7 +104,20 @@ public sealed partial class KvNode
 
         await _setup.IncarnationFile.DrainAsync(_setup.Shared.Clock).ConfigureAwait(false);        // before another process can lock the directory
         _setup.IncarnationFile.Dispose();
-        _directory.Dispose();
+        await UnlockAfterAsync(storage.UnfinishedSaves).ConfigureAwait(false);
+    }
+
+    /// <summary>Unlocks the data directory when a checkpoint has ended, which would otherwise write and delete files beside the next node.</summary>
+    private async Task UnlockAfterAsync(Task checkpoint)
+    {
+        if (checkpoint.IsCompleted || !Executor.HasThreads)    // a simulation cancels the work of a process that ends
+        {
+            _directory.Dispose();
+            return;
+        }
+
+        var unlocked = checkpoint.ContinueWith(_ => _directory.Dispose(), TaskScheduler.Default);
+        await unlocked.WaitAsync(_checkpointWait, _setup.Shared.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Lets the actors of an actor system find this node.</summary>

@@ -127,8 +127,19 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
     }
 
     /// <inheritdoc/>
-    /// <remarks>There is nothing to stop. The override is a released name.</remarks>
-    protected override void PostStop() => base.PostStop();
+    /// <remarks>A save cannot be interrupted, so the host waits for it before it unlocks the directory.</remarks>
+    protected override void PostStop()
+    {
+        lock (_lastSaves)
+        {
+            foreach (var save in _lastSaves.Values.Where(static save => !save.IsCompleted))
+            {
+                StorageExtension.For(_system).AddUnfinishedSave(save);
+            }
+        }
+
+        base.PostStop();
+    }
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) =>

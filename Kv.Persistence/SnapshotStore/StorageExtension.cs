@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Io;
@@ -56,9 +57,16 @@ public sealed class StorageExtension : IExtension
         set => Volatile.Write(ref _mayWait, value);
     }
 
+    /// <summary>Completes when the saves have ended that were running when their snapshot store stopped.</summary>
+    internal Task UnfinishedSaves => Task.WhenAll(_unfinishedSaves);
+
+    /// <summary>Adds a save to <see cref="UnfinishedSaves"/>.</summary>
+    internal void AddUnfinishedSave(Task save) => _unfinishedSaves.Enqueue(save);
+
     /// <summary>Hands over the log that the host has opened, once.</summary>
     public JournalLog? TakeLog() => Interlocked.Exchange(ref _opened, null);
 
+    private readonly ConcurrentQueue<Task> _unfinishedSaves = new();
     private JournalLog? _opened;
     private JournalLog? _used;
     private bool _mayWait = true;
