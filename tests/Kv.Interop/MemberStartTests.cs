@@ -41,7 +41,7 @@ public sealed class MemberStartTests : IAsyncLifetime
         Assert.Equal("k\nv\n", await RunAsync(c, "get", "k"));
 
         var before = await LeaderAsync(a);
-        (await Command.RunAsync("cp", ["-r", b.DataDir, copy.DataDir])).Succeeded();
+        await CopyRunningAsync(b, copy);
         await copy.LaunchAsync();
         Assert.Equal(1, await copy.EndAsync());
         Assert.Contains($"already runs at {b.PeerUrl}, seen from 127.0.0.1: this is a second process with its identity", copy.Log, StringComparison.Ordinal);
@@ -81,6 +81,14 @@ public sealed class MemberStartTests : IAsyncLifetime
                     "etcdctl member remove ", (await Assert.ThrowsAsync<InvalidOperationException>(lost.LaunchAsync)).Message, StringComparison.Ordinal);
             }
         }
+    }
+
+    /// <summary>A running member renames its temporary files, so one that cp has listed may be gone. The copy does not need them.</summary>
+    private static async Task CopyRunningAsync(KvServer from, KvServer to)
+    {
+        var copied = await Command.RunAsync("env", ["LC_ALL=C", "cp", "-r", from.DataDir, to.DataDir]);
+        var errors = copied.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.All(errors, static error => Assert.Matches(@"\.tmp'.*: No such file or directory$", error));
     }
 
     /// <summary>Counts the log lines in which a member without data reports that it is waiting for the others.</summary>
