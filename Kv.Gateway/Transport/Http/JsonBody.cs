@@ -40,6 +40,12 @@ internal static class JsonBody
         memory?.Hold(held);
         try
         {
+            if (memory is { IsEvicted: true })
+            {
+                http.Abort();                                  // at once: the response must not end normally without these bytes
+                return;
+            }
+
             await http.Response.BodyWriter.WriteAsync(body, http.RequestAborted).ConfigureAwait(false);
         }
         finally

@@ -18,8 +18,13 @@ public sealed class LargeRequestTests : IDisposable
     private const int Megabyte = 1_000_000;
 
     private readonly HttpClient _http = new();
+    private readonly List<HttpResponseMessage> _watches = [];
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _watches.ForEach(static watch => watch.Dispose());
+        _http.Dispose();
+    }
 
     [InteropFact("memory-limit")]
     public async Task Json_that_does_not_fit_is_refused_with_advice()
@@ -42,6 +47,26 @@ public sealed class LargeRequestTests : IDisposable
         using var watch = await _http.SendAsync(create, HttpCompletionOption.ResponseHeadersRead);
         await client.Keys.DeleteRangeAsync(new DeleteRangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End });
         Assert.Contains("watch with fragment", await watch.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [InteropFact("memory-limit")]
+    public async Task Idle_Json_watchers_do_not_keep_their_last_event()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        Assert.True(await TryPutAsync(member));
+
+        for (var i = 0; i < 200; i++)
+        {
+            using var create = new HttpRequestMessage(HttpMethod.Post, $"{member.Server.Url}/v3/watch");
+            create.Content = JsonContent.Create(new { create_request = new { key = StoreClient.First.ToBase64(), start_revision = 1 } });
+            var watch = await _http.SendAsync(create, HttpCompletionOption.ResponseHeadersRead);
+            _watches.Add(watch);
+            using var lines = new StreamReader(await watch.Content.ReadAsStreamAsync(), leaveOpen: true);
+            Assert.Contains("created", await lines.ReadLineAsync(), StringComparison.Ordinal);
+            var events = await lines.ReadLineAsync();
+            Assert.True(events?.Length > Megabyte, events);
+        }
     }
 
     [InteropFact("memory-limit")]
@@ -95,11 +120,14 @@ public sealed class LargeRequestTests : IDisposable
             await client.Keys.PutAsync(new PutRequest { Key = StoreClient.First, Value = UnsafeByteOperations.UnsafeWrap(new byte[Megabyte]) });
             return true;
         }
-        catch (RpcException)
+        catch (RpcException refused) when (IsRefusal(refused.Status))
         {
             return false;
         }
     }
+
+    /// <summary>The member refuses the call, or closes its connection. The client reports the latter with the transport's exception.</summary>
+    private static bool IsRefusal(Status status) => status.StatusCode == StatusCode.ResourceExhausted || status.DebugException is not null;
 
     private static async Task<bool> TrySetDataAsync(SmallMember member)
     {
@@ -107,6 +135,13 @@ public sealed class LargeRequestTests : IDisposable
         await connection.SendAsync(Wire.Frame(0, 0L, 40_000, 0L, new byte[16]));
         await connection.ReceiveAsync();
         await connection.SendAsync(TreeSession.SetData("/large", Megabyte).Frame(xid: 1));
-        return await connection.ReceiveAsync() is not null;
+        if (await connection.ReceiveAsync() is not { } reply)
+        {
+            return false;
+        }
+
+        var (xid, _, error) = (reply.ReadInt(), reply.ReadLong(), reply.ReadInt());
+        Assert.Equal((1, 0), (xid, error));
+        return true;
     }
 }

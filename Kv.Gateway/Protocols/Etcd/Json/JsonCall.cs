@@ -252,6 +252,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
         }
 
         await SendAsync(document, isOnly: !IsStream && !isInParts).ConfigureAwait(false);
+        _json.Reset(Stream.Null);                              // an idle stream must not keep its last message
     }
 
     private async Task SendAsync(ArrayBufferWriter<byte> document, bool isOnly)

@@ -12,9 +12,11 @@ namespace Kv.Gateway.Json;
 internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers, ClientMemory memory)
     : HttpCallClient(http, headers), ICallTransport, IDisposable
 {
+    private static readonly PipeOptions _pipeOptions = new(new PooledArraysMemoryPool());
+
     private readonly HttpContext _http = http;
     private readonly IHeaderDictionary _headers = headers;
-    private readonly Pipe _answer = new();
+    private readonly Pipe _answer = new(_pipeOptions);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isOver;
     private long _held;                                        // bytes of the response currently accounted for
