@@ -19,6 +19,7 @@ internal static class Program
 
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(static pair => (string)pair.Key, static pair => (string?)pair.Value ?? "", StringComparer.Ordinal);
+        HeapLimit.Apply(environment);
         if (CommandList.Find(args) is { } command)
         {
             return await CommandList.RunAsync(command, args[1..], CreateContext(environment));

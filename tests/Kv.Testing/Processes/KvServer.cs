@@ -104,6 +104,12 @@ public sealed partial class KvServer : IAsyncDisposable
             return File.Exists(given) ? Path.GetFullPath(given) : throw new InvalidOperationException($"KV_SERVER names {given}, which does not exist");
         }
 
+        return RuntimeAssembly();
+    }
+
+    /// <summary>Path of the Kv.Gateway.dll that was built with the tests, whatever <c>KV_SERVER</c> says.</summary>
+    public static string RuntimeAssembly()
+    {
         var here = new DirectoryInfo(AppContext.BaseDirectory);          // …/tests/Kv.Interop/bin/CONFIGURATION/net10.0/
         return Path.Combine(Repository(), "Kv.Gateway", "bin", here.Parent!.Name, here.Name, "Kv.Gateway.dll");
     }
