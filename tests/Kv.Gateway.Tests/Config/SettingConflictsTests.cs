@@ -31,6 +31,7 @@ public sealed class SettingConflictsTests
     [InlineData("--listen-consul-urls=http://10.0.0.1:8500", "", "kv.consul.listen-urls (--listen-consul-urls)")]
     [InlineData("--backup-interval=1h", "", "without --backup-dir")]
     [InlineData("--backup-retention=1h", "", "without --backup-to")]
+    [InlineData("", "kv.cluster.restore-to = 5", "without --restore-from")]
     [InlineData("--audit-log-maxage=3", "", "without --audit-log-path")]
     [InlineData("--backup-to=/b --backup-retention=24h", "kv.backup.continuous.base-interval = 12h", "a quarter of --backup-retention")]
     [InlineData("", "kv.peer.ping-interval = 5s", "kv.peer.unreachable-after")]

@@ -144,8 +144,16 @@ public sealed partial class StoredBackupTests : IAsyncLifetime
     {
         var server = KvServer.Prepare(
             "one", ["--initial-advertise-peer-urls=http://127.86.4.1:23380", "--restore-bump-revision=false", backup.KeyFlag, .. flags]);
-        await server.LaunchAsync();
-        return server;
+        try
+        {
+            await server.LaunchAsync();
+            return server;
+        }
+        catch
+        {
+            await server.DisposeAsync();
+            throw;
+        }
     }
 
     private static async Task<string> DescribeAsync(KvServer server, string user)

@@ -63,15 +63,11 @@ public sealed class LeakingClientTests : IDisposable
         await other.PutAsync(keys: 50_000, valueBytes: 200, perTxn: 100);
         using var session = await TreeSession.OpenAsync(member.ZooKeeperPort);
         Assert.Equal([0], await session.CallAsync(TreeSession.Create("/large", 500_000)));
-        using var http = new HttpClient();
-        using var value = new ByteArrayContent(new byte[180_000]);
-        using var stored = await http.PutAsync(new Uri($"http://127.0.0.1:{member.ConsulPort}/v1/kv/large"), value);
-        stored.EnsureSuccessStatusCode();
+        var gets = await PrepareGetsAsync(member, valueBytes: 500_000);
 
         var reads = Enumerable.Range(1, 20).SelectMany(static xid => new Request(Opcode.GetData, "/large", false).Frame(xid));
-        var gets = Enumerable.Repeat(Get("/v1/kv/large"), 20).SelectMany(static get => get);
         (int Port, byte[] Requests)[] ports =
-            [(member.Server.Port, ListOverHttp2()), (member.ZooKeeperPort, [.. _connect, .. reads]), (member.ConsulPort, [.. gets])];
+            [(member.Server.Port, ListOverHttp2()), (member.ZooKeeperPort, [.. _connect, .. reads]), (member.ConsulPort, gets)];
         foreach (var (port, requests) in ports)
         {
             await Task.WhenAll(Enumerable.Range(0, 380).Select(_ => TryOpenAsync(port, requests)));
@@ -83,6 +79,31 @@ public sealed class LeakingClientTests : IDisposable
         using var leaker = new StoreClient(member.Server, Leaker);
         await AssertRefusedAsync("too many unread responses", LeakSnapshotsAsync(leaker));
         await AssertOthersServedAsync(member);
+    }
+
+    /// <summary>Each response is just below a connection's share, so only the total can stop them.</summary>
+    [InteropFact("memory-limit")]
+    public async Task Unread_responses_within_each_connections_share_are_limited_beside_a_nearly_full_store()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var other = new StoreClient(member.Server);
+        await other.PutAsync(keys: 250_000, valueBytes: 200, perTxn: 100);
+        var gets = await PrepareGetsAsync(member, valueBytes: 180_000);
+
+        await Task.WhenAll(Enumerable.Range(0, 620).Select(_ => TryOpenAsync(member.ConsulPort, gets)));
+        await member.Server.LogHasAsync("disconnecting a client");
+        await AssertOthersServedAsync(member);
+    }
+
+    /// <summary>Stores a value through Consul's API, and returns pipelined requests for more copies of it than a socket buffers.</summary>
+    private static async Task<byte[]> PrepareGetsAsync(SmallMember member, int valueBytes)
+    {
+        using var http = new HttpClient();
+        using var value = new ByteArrayContent(new byte[valueBytes]);
+        using var stored = await http.PutAsync(new Uri($"http://127.0.0.1:{member.ConsulPort}/v1/kv/large"), value);
+        stored.EnsureSuccessStatusCode();
+        return [.. Enumerable.Repeat(Get("/v1/kv/large"), 30).SelectMany(static get => get)];
     }
 
     private static byte[] Get(string path) => Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");

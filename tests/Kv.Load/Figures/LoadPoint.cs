@@ -1,6 +1,6 @@
 namespace Kv.Load.Figures;
 
-/// <summary>How a server does at one rate of puts.</summary>
+/// <summary>A server's throughput and p99 latency at one offered rate of puts.</summary>
 /// <param name="Offered">Puts that were due per second.</param>
 /// <param name="Achieved">Puts that were acknowledged per second, while puts were offered.</param>
 /// <param name="P99Ms">Of all puts, including those that were acknowledged afterwards.</param>
