@@ -19,6 +19,9 @@ public sealed class LeakingClientTests : IDisposable
     private const string Leaker = "127.0.0.2";
     private const int QuotaExceeded = -125;
 
+    /// <summary>The connections that one address gets.</summary>
+    private static readonly int _share = SmallMember.MaxConnections * 3 / 4;
+
     private static readonly byte[] _connect = Wire.Frame(0, 0L, 40_000, 0L, new byte[16]);
     private static readonly byte[] _http2 = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, 4, 0, 0, 0, 0, 0];
 
@@ -33,7 +36,7 @@ public sealed class LeakingClientTests : IDisposable
         await member.Server.LaunchAsync();
         using var other = new StoreClient(member.Server);
         using var leaker = new StoreClient(member.Server, Leaker);
-        await other.PutAsync(keys: 240_000, valueBytes: 200, perTxn: 100);
+        await other.PutAsync(SmallMember.NearlyAllKeys - 10_000, valueBytes: 200, perTxn: 100);
 
         await LeakWatchersAsync(leaker);
         await LeakTreeWatchesAsync(member);
@@ -41,10 +44,10 @@ public sealed class LeakingClientTests : IDisposable
             0, 100_000, new ParallelOptions { MaxDegreeOfParallelism = 100 },
             async (_, _) => await leaker.Leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 3600 }, cancellationToken: CancellationToken.None)));
         await AssertRefusedAsync("kv.limits.max-streams", LeakStreamsAsync(leaker));
-        Assert.InRange(await LeakConnectionsAsync(member.ZooKeeperPort, _connect), 370, 384);
+        Assert.InRange(await LeakConnectionsAsync(member.ZooKeeperPort, _connect), _share - 14, _share);
         Assert.Equal(0, await LeakConnectionsAsync(member.Server.Port, _http2));
         Assert.Equal(0, await LeakConnectionsAsync(member.ConsulPort, Get("/v1/status/leader")));
-        Assert.InRange(await LeakConnectionsAsync(member.MetricsPort, Get("/livez")), 40, 48);
+        Assert.InRange(await LeakConnectionsAsync(member.MetricsPort, Get("/livez")), (_share / 8) - 8, _share / 8);
         await member.Server.LogHasAsync("too many connections (kv.limits.max-connections)");
 
         await AssertOthersServedAsync(member);
@@ -70,7 +73,7 @@ public sealed class LeakingClientTests : IDisposable
             [(member.Server.Port, ListOverHttp2()), (member.ZooKeeperPort, [.. _connect, .. reads]), (member.ConsulPort, gets)];
         foreach (var (port, requests) in ports)
         {
-            await Task.WhenAll(Enumerable.Range(0, 380).Select(_ => TryOpenAsync(port, requests)));
+            await Task.WhenAll(Enumerable.Range(0, _share - 4).Select(_ => TryOpenAsync(port, requests)));
             await AssertOthersServedAsync(member);
             Dispose();
         }
@@ -88,11 +91,18 @@ public sealed class LeakingClientTests : IDisposable
         await using var member = new SmallMember();
         await member.Server.LaunchAsync();
         using var other = new StoreClient(member.Server);
-        await other.PutAsync(keys: 250_000, valueBytes: 200, perTxn: 100);
+        await other.PutAsync(SmallMember.NearlyAllKeys, valueBytes: 200, perTxn: 100);
         var gets = await PrepareGetsAsync(member, valueBytes: 180_000);
 
-        await Task.WhenAll(Enumerable.Range(0, 620).Select(_ => TryOpenAsync(member.ConsulPort, gets)));
-        await member.Server.LogHasAsync("disconnecting a client");
+        // The member refuses or disconnects. A connection reaches its last request only if the reads before it were refused.
+        byte[] requests = [.. gets, .. "PUT /v1/kv/refused HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n"u8];
+        await Task.WhenAll(Enumerable.Range(0, 620).Select(_ => TryOpenAsync(member.ConsulPort, requests)));
+        await Eventually.HoldsAsync(async () =>
+        {
+            SmallMember.AssertSurvived(member.Server);
+            var refused = await other.Keys.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8($"{StoreClient.Prefix}refused") });
+            return refused.Count > 0 || member.Server.Log.Contains("disconnecting a client", StringComparison.Ordinal);
+        });
         await AssertOthersServedAsync(member);
     }
 

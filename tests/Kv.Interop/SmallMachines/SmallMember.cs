@@ -21,6 +21,15 @@ internal sealed class SmallMember : IAsyncDisposable
         ]);
     }
 
+    /// <summary>The default of kv.limits.max-connections in the program under test.</summary>
+    public static int MaxConnections => IsNative ? 512 : 384;
+
+    /// <summary>Nine tenths of the keys of <see cref="StoreClient"/> that fit into the program under test.</summary>
+    public static int NearlyAllKeys => IsNative ? 250_000 : 208_000;
+
+    /// <summary>The build for the .NET runtime has a lower heap limit.</summary>
+    private static bool IsNative => Path.GetExtension(KvServer.Assembly()) != ".dll";
+
     public KvServer Server { get; }
 
     public int ZooKeeperPort { get; } = FreePorts.Next();

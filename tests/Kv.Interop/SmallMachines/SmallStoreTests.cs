@@ -105,7 +105,7 @@ public sealed class SmallStoreTests
         var refused = await Assert.ThrowsAsync<RpcException>(() => client.PutAsync(keys: 2_000_000, valueBytes: 200, perTxn: 100));
         Assert.Equal("etcdserver: mvcc: database space exceeded", refused.Status.Detail);
         var counted = await client.CountAsync();
-        Assert.InRange(counted.Count, 250_000, 350_000);
+        Assert.InRange(counted.Count, SmallMember.NearlyAllKeys, SmallMember.NearlyAllKeys + 100_000);
         return counted.Count;
     }
 
