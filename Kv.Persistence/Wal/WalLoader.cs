@@ -202,7 +202,18 @@ internal sealed class WalLoader
     }
 
     /// <summary>Overwrites the remains of a torn write with zeros, so that the log has a clean end.</summary>
+    /// <remarks>The header goes last. A crash may leave it partly erased, which counts as damage if anything follows it.</remarks>
     private static void Cut(IDiskFile file, long offset, long bytes)
+    {
+        if (bytes > WalRecord.HeaderBytes)
+        {
+            Erase(file, offset + WalRecord.HeaderBytes, bytes - WalRecord.HeaderBytes);
+        }
+
+        Erase(file, offset, Math.Min(bytes, WalRecord.HeaderBytes));
+    }
+
+    private static void Erase(IDiskFile file, long offset, long bytes)
     {
         var zeros = new byte[Math.Min(bytes, 64 << 10)];
         for (var done = 0L; done < bytes; done += zeros.Length)

@@ -1,3 +1,4 @@
+using Kv.Persistence.Io;
 using Kv.Persistence.Wal;
 using Kv.Testing;
 
@@ -27,6 +28,31 @@ public sealed class WalCrashTests
         for (var seed = 1; seed <= 250; seed++)
         {
             Run(new SimDisk(seed, seed % 2 == 0 ? 512 : 4096), seed, crash: -1, rounds: 5);
+        }
+    }
+
+    /// <summary>The start overwrites a torn write with zeros, and that can be torn too, even within a header.</summary>
+    [Fact]
+    public void Power_loss_while_a_torn_write_is_cut_off_leaves_a_log_that_opens()
+    {
+        for (var seed = 1; seed <= 2000; seed++)
+        {
+            var disk = new SimDisk(seed);
+            byte[][] records = [WalFixture.Payload(0, 40), WalFixture.Payload(1, 40)];
+            using (var log = WalLog.Open(disk, WalFixture.Directory, WalFixture.Small, null, null))
+            {
+                WalFixture.Commit(log, [records[0]]);
+                var torn = WalFixture.Commit(log, [records[1]])[0];
+                using var file = disk.Open(WalDirectory.SegmentPath(WalFixture.Directory, 1), DiskOpen.Write);
+                file.Write(new byte[64], torn.Offset + WalRecord.HeaderBytes + 6);
+                file.Sync();
+            }
+
+            disk.CrashAfter = disk.Operations + (seed % 8);
+            var crash = Record.Exception(() => WalFixture.Replay(disk));
+            Assert.True(crash is null or SimCrashException, $"{crash}");
+            disk.Crash();
+            WalFixture.AssertSame([records[0]], WalFixture.Replay(disk), $"seed {seed}");
         }
     }
 
