@@ -16,6 +16,9 @@ namespace Kv.Simulation;
 /// <summary>Runs one seed: start, faults while clients work, recovery, and the final checks.</summary>
 internal sealed class SimRun
 {
+    /// <summary>The steps for which the checker searches with the clients' observations alone.</summary>
+    private const long StepsWithoutMembers = 1_000_000;
+
     /// <summary>A member needs up to three proposals to start. A lossy link drops up to 30 % of them, and each is repeated only after 7.5 s.</summary>
     private static readonly TimeSpan _startUp = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan _longestFault = TimeSpan.FromMinutes(5);
@@ -247,7 +250,7 @@ internal sealed class SimRun
         {
             if (_absences.MustServe)
             {
-                Must(_world.AllServe, $"does not serve without {_absences}");
+                Must(() => _world.AllServe() || _absences.WaitsForAbsentLog, $"does not serve without {_absences}");
             }
 
             _absences.ComeBack(Advance);
@@ -258,11 +261,16 @@ internal sealed class SimRun
         Must(() => _world.AllServe() && _faults.IsMended && _working.TrueForAll(static task => task.IsCompleted), "does not serve and answer");
         _zooKeeper?.AwaitCleanup();
         Must(() => Running().All(static node => node.PublishedState.Current.Leases.Count == 0), "does not end leases that nobody keeps");
-        Must(() => Same(static root => root.AppliedIndex) && Same(static root => (ulong)root.Kv.CurrentRevision), "does not bring its members to one index");
-        var last = Running().First().PublishedState.Current.Kv.CurrentRevision;
-        _world.Trace?.Write($"all members are at revision {last}");
-        Must(() => _watchers.TrueForAll(watcher => watcher.Reached >= last), $"does not bring its watchers to revision {last}");
+        Must(MembersAgree, "does not bring its members to one index");
+
+        // A write that has timed out may still be applied meanwhile, so members and watchers must agree at one moment.
+        Must(() => MembersAgree() && _watchers.TrueForAll(watcher => watcher.Reached >= Revision()), "does not bring its watchers to its members' revision");
+        _world.Trace?.Write($"all members are at revision {Revision()}");
         _watchEnds = true;
+
+        bool MembersAgree() => Same(static root => root.AppliedIndex) && Same(static root => (ulong)root.Kv.CurrentRevision);
+
+        long Revision() => Running().First().PublishedState.Current.Kv.CurrentRevision;
     }
 
     private void Check()
@@ -281,7 +289,7 @@ internal sealed class SimRun
             throw new ViolationException("a majority lost acknowledged writes, and no member has logged it");
         }
 
-        var result = new RunHistory
+        var history = new RunHistory
         {
             Operations = whole
                 ? _history.Operations()
@@ -293,7 +301,16 @@ internal sealed class SimRun
             CompactedTo = _world.CompactedTo,
             LeasesEndedBy = _history.Mark(),
             LeaseGrace = TimeSpan.FromMinutes(10),
-        }.Check();
+        };
+        var first = whole ? history with { MaxSteps = StepsWithoutMembers } : history;
+        var result = first.Check();
+        if (whole && result.Order.Verdict == Verdict.Undecided)
+        {
+            // Too many unanswered writes could explain the revisions that no watcher saw. The members' changes only narrow the search.
+            var narrowed = history with { Watches = [.. history.Watches, _checker.Changes.AsWatch(_history.Mark())] };
+            result = narrowed.Check();
+        }
+
         if (!result.Ok)
         {
             throw new ViolationException(result.ToString());

@@ -33,6 +33,19 @@ internal sealed class Absences(SimWorld world, FaultInjector faults, Prng random
         }
     }
 
+    /// <summary>Whether a present member has learned from an absent one of entries that no present member has. It must not vote until they return.</summary>
+    public bool WaitsForAbsentLog
+    {
+        get
+        {
+            var present = world.Used.Where(static machine => !machine.IsAway).Select(static machine => machine.Process?.Raft).ToList();
+            var absent = world.Used.Where(static machine => machine.IsAway).Select(static machine => machine.LastRaft).ToList();
+            var needed = present.Max(static core => core?.LeastLogForVote ?? default);
+            return present.TrueForAll(core => core?.Log.IsBehind(needed.Index, needed.Term) == true)
+                && absent.Exists(core => core?.Log.IsBehind(needed.Index, needed.Term) == false);
+        }
+    }
+
     private int Most => (world.Used.Count / 2) + 1;
 
     /// <summary>

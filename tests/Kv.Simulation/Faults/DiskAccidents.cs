@@ -59,6 +59,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
                 HeldBy(machine), RecordOf(machine)?.Incarnations[^1] ?? 0)
             {
                 LogIncarnation = RecordOf(machine)?.LogIncarnation ?? 0,
+                Member = machine.Self,
             });
         world.Trace?.Write($"n{machine.Number} is copied, with the log up to {copies[^1].Kept}");
     }
@@ -237,6 +238,12 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
             return;
         }
 
+        // A copy from before a readmission belongs to a removed member. With it, a majority would have no usable data, which needs kvactors recover.
+        foreach (var (owner, copies) in _copies)
+        {
+            copies.RemoveAll(copy => copy.Member != owner.Self);
+        }
+
         var back = world.Machines.Where(each => world.IsMember(each) && CopyOf(each) is not null).ToList();
         if (back.Count * 2 <= world.Members.Count)
         {
@@ -312,18 +319,29 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
     /// <summary>A member whose disk had an accident may have lost nothing. It knows that only once it has met the others and recorded the outcome.</summary>
     public bool IsUnsure(SimMachine machine)
     {
-        var isNew = world.Setup.Plan.Faults.HasFlag(FaultKinds.Absences) && (machine.Self is null || RecordOf(machine) is null or { Doubt: not null });
+        var isNew = world.Setup.Plan.Faults.HasFlag(FaultKinds.Absences) && (machine.Self is null || !MayVoteFreely(machine));
         if (machine.HasForgotten || machine.NeedsHelp || isNew)
         {
             return true;                                       // an initial member that has not met the others may have lost everything
         }
 
-        if (machine.IsServing && RecordOf(machine) is { Doubt: null, LeastLogForVote: (0, 0) })
+        if (_unsure.Contains(machine) && machine.IsServing && MayVoteFreely(machine) && !HasForgottenRun(machine))
         {
             _unsure.Remove(machine);
         }
 
         return _unsure.Contains(machine);
+    }
+
+    private static bool MayVoteFreely(SimMachine machine) => RecordOf(machine) is { Doubt: null, LeastLogForVote: (0, 0) };
+
+    /// <summary>Whether another member knows a run that this member's record lacks. It will be in doubt again when they meet.</summary>
+    private bool HasForgottenRun(SimMachine machine)
+    {
+        var own = RecordOf(machine)!.Incarnations;
+        var records = world.Machines.Where(each => each != machine && world.IsMember(each)).Select(RecordOf).OfType<IncarnationRecord>();
+        var known = records.SelectMany(record => record.Peers.GetValueOrDefault(machine.Self!.Value.Value, []));
+        return known.Any(incarnation => incarnation > own[0] && !own.Contains(incarnation));
     }
 
     /// <summary>Whether every other member has recorded on disk that this member ran after the copy was taken.</summary>
@@ -405,5 +423,8 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
     {
         /// <summary>The incarnation recorded beside the log, which distinguishes it from a log of another run.</summary>
         public ulong LogIncarnation { get; init; }
+
+        /// <summary>The id that the machine's member had.</summary>
+        public NodeId? Member { get; init; }
     }
 }

@@ -1,0 +1,17 @@
+using Kv.Testing.Scheduling;
+using Xunit;
+
+namespace Kv.Simulation;
+
+/// <summary>Seeds with a rare history. A change to the order of events gives a seed another history, which must pass too.</summary>
+[Heavy]
+public sealed class RareSeedTests
+{
+    [Fact]
+    public void A_write_that_has_timed_out_may_be_applied_while_the_watchers_catch_up() => AssertPasses(20261987, SimPlan.Cluster);
+
+    [Fact]
+    public void A_history_with_many_unanswered_and_unobserved_writes_is_decided() => AssertPasses(20261306, SimPlan.Cluster with { Members = 2 });
+
+    private static void AssertPasses(ulong seed, SimPlan plan) => Assert.Null(Record.Exception(() => SimRun.Run(seed, plan)));
+}
