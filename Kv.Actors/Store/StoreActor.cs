@@ -275,6 +275,11 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         // A request proposed on this member is still available in decoded form. All other members decode its bytes.
         var proposal = _setup.Member.Waiting.Take(RequestIds.Read(entry.Data), entry.Data.Span);
         var request = proposal?.Request ?? RequestReader.ReadInPlace(entry.Data);
+        if (request.Compaction is { } compaction)
+        {
+            PublishBeforeCompaction(compaction.Revision, entry.Index);
+        }
+
         // Hash the state before the compaction, so that all members hash the same data. Not during replay.
         var before = request.BodyCase == InternalRaftRequest.BodyOneofCase.Compaction && IsNew(entry.Index) ? _machine.Store.Publish() : null;
         var keysBefore = _machine.Store.Stats.Keys;
@@ -318,6 +323,15 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
 
         _answered.Add(proposal);
         return ended;
+    }
+
+    /// <summary>Publishes the batch's earlier changes if a compaction covers them, so that watchers still get their previous values.</summary>
+    private void PublishBeforeCompaction(long revision, ulong index)
+    {
+        if (Math.Min(revision, _machine.Store.CurrentRevision) > _machine.Root.Kv.CurrentRevision)
+        {
+            Publish(index - 1);
+        }
     }
 
     /// <summary>Publishes what was applied, and returns how many keys it has changed.</summary>

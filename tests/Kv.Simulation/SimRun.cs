@@ -298,7 +298,7 @@ internal sealed class SimRun
             Leases = whole ? leases : [],
             Members = [.. _world.Machines.Where(m => m.Process?.Node is not null && _world.IsMember(m)).Select(State)],
             WatchersCaughtUp = true,
-            CompactedTo = _world.CompactedTo,
+            Compactions = _world.Compactions,
             LeasesEndedBy = _history.Mark(),
             LeaseGrace = TimeSpan.FromMinutes(10),
         };

@@ -113,8 +113,8 @@ internal sealed class SimWorld
     /// <summary>Checks what users are shown; null while auth is off.</summary>
     public PermissionChecker? Permissions { get; set; }
 
-    /// <summary>The highest revision for which a compaction was requested.</summary>
-    public long CompactedTo { get; set; }
+    /// <summary>The revisions of all compactions that were requested.</summary>
+    public HashSet<long> Compactions { get; } = [];
 
     /// <summary>Called after each turn of a process, before the checker runs.</summary>
     public Action<SimProcess> AfterTurn { get; set; } = static _ => { };

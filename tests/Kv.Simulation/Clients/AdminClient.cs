@@ -37,7 +37,7 @@ internal sealed class AdminClient(KvCalls calls)
                 }
 
                 calls.Caller.World.Trace?.Write($"{calls.Name} asks n{to.Number} to compact at {revision}");
-                calls.Caller.World.CompactedTo = Math.Max(calls.Caller.World.CompactedTo, revision);
+                calls.Caller.World.Compactions.Add(revision);
                 return CompactAsync(node, revision, random.NextBool(0.3));
             }, _patience);
         }

@@ -47,7 +47,7 @@ internal sealed class HistoryDamage(SimWorld world, Prng random, Action<string, 
         {
             var revision = node.PublishedState.Current.Kv.CurrentRevision;
             world.Count(StorageEvents.CompactionForDamage);
-            world.CompactedTo = Math.Max(world.CompactedTo, revision);
+            world.Compactions.Add(revision);
             var request = new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision } };
             process.Queue(() => _ = KvCalls.ProposeAsync<CompactionResponse>(node, request));
         }

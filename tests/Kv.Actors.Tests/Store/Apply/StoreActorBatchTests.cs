@@ -210,6 +210,19 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Assert.Equal(39, _roots.Current.Kv.FinishedCompactRevision);
     }
 
+    /// <summary>A member that catches up applies writes and their compaction together. kube-apiserver ends a watch whose event lacks prev_kv.</summary>
+    [Fact]
+    public async Task Watchers_get_the_previous_values_of_changes_that_the_same_batch_compacts()
+    {
+        var store = Start();
+        Tell(store, term: 1, Put("a", "1"), Put("a", "2"), Put("a", "3"), Compact(4), Put("a", "4"));
+        await Settled(store);
+
+        var batches = Taken().OfType<WatchHubCommand.Applied>();
+        var previous = batches.SelectMany(static batch => batch.Changes.Select(change => batch.Root.Previous(change)?.ModRevision));
+        Assert.Equal([null, 2, 3, 4], previous);
+    }
+
     [Fact]
     public async Task A_compaction_without_a_pause_needs_no_time_to_pass()
     {
