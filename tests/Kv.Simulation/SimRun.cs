@@ -183,7 +183,8 @@ internal sealed class SimRun
         _working.Add(bursts.RunAsync(() => _workEnds));
         if (_world.Setup.Plan.Faults.HasFlag(FaultKinds.Memory))
         {
-            _working.Add(Caller().AskAsync(_world.Machines[0], new KvRequest.Put(MemoryFaults.Key, "value")));
+            _working.Add(Caller().AskAsync(_world.Machines[0], new KvRequest.Put(MemoryFaults.Key, MemoryFaults.Value)));
+            _world.HaveWatchersSeen = revision => _watchers.TrueForAll(watcher => watcher.Reached >= revision);
         }
 
         if (_world.Setup.Plan.Faults.HasFlag(FaultKinds.Damage))

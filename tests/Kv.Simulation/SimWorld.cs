@@ -77,6 +77,9 @@ internal sealed class SimWorld
     /// <summary>Called within the turn in which a member reaches a stage of a write.</summary>
     public Action<SimMachine, WriteStage> Reached { get; set; } = static (_, _) => { };
 
+    /// <summary>Whether all watchers are past a revision.</summary>
+    public Func<long, bool> HaveWatchersSeen { get; set; } = static _ => true;
+
     /// <summary>Asks the clients for a burst of calls, because something is about to happen that should meet calls in flight.</summary>
     public Action WantsLoad { get; set; } = static () => { };
 

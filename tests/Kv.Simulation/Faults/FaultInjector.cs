@@ -187,7 +187,8 @@ internal sealed class FaultInjector
 
     /// <summary>Whether no member needs an operator, no member has diverged or uses a damaged segment, and the cluster has its wanted size.</summary>
     public bool IsMended =>
-        _operator.IsDone && _damage.IsMended && _sizes?.IsDone != false && !_world.Machines.Any(machine => machine.Differs && _world.IsMember(machine));
+        _operator.IsDone && _damage.IsMended && _sizes?.IsDone != false
+        && _world.Machines.Where(machine => machine.Differs && _world.IsMember(machine)).All(MemoryFaults.HasRightValue);
 
     /// <summary>Begins.</summary>
     public void Begin()

@@ -64,6 +64,11 @@ internal sealed class HistoryDamage(SimWorld world, Prng random, Action<string, 
         foreach (var segment in StoredFiles.Manifests(machine).LastOrDefault() ?? [])
         {
             using var file = files.Open(segment);
+            if (machine.Disk.FileExists(file.Path + StoredFiles.MarkerSuffix))
+            {
+                continue;                                      // a false marker says that this damage has stopped the member, so a start refuses it
+            }
+
             for (reader.Begin(file, segment); reader.MoveNext();)
             {
                 if (reader.Fields.ValueLength > 0 && keys.Get(reader.Key)?.ModRevision != reader.Fields.Id.Main)

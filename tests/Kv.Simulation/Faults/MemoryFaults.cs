@@ -1,3 +1,4 @@
+using System.Text;
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
 using Kv.Simulation.Machines;
@@ -14,16 +15,22 @@ internal sealed class MemoryFaults(SimWorld world, Action<string, int> count)
     /// <summary>The name of this fault in the report.</summary>
     public const string Name = "value changed in memory";
 
-    /// <summary>Number of revisions after the key's revision by which the watchers of all keys have seen it.</summary>
-    private const int WatchersAhead = 20;
+    /// <summary>The value that the client has put.</summary>
+    public const string Value = "value";
+
+    private static readonly byte[] _key = Encoding.UTF8.GetBytes(Key);
+
+    /// <summary>Whether a member has the right value. A change disappears if the member drops the value from memory, and reads it from its log again.</summary>
+    public static bool HasRightValue(SimMachine machine) =>
+        machine.Process?.Node?.PublishedState.Current.Kv.Get(_key) is { } version && Encoding.UTF8.GetString(version.ReadValue().ToArray()) == Value;
 
     /// <summary>Changes the value if all members are present and equal, and there are enough to outvote one member.</summary>
     public void Change(SimMachine machine)
     {
         if (world.Used.Count < 3 || world.Used.Count != world.Members.Count || world.Used.Any(each => !each.IsServing || !world.IsMember(each) || each.Differs)
             || world.Members.All.Any(static member => member.IsLearner)
-            || machine.Process?.Node?.PublishedState.Current.Kv is not { } store || store.Get(System.Text.Encoding.UTF8.GetBytes(Key)) is not { } version
-            || store.CurrentRevision < version.ModRevision + WatchersAhead)
+            || machine.Process?.Node?.PublishedState.Current.Kv is not { } store || store.Get(_key) is not { } version
+            || !world.HaveWatchersSeen(version.ModRevision))
         {
             return;
         }
