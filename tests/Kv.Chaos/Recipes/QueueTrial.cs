@@ -9,6 +9,9 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
 {
     private const int Sides = 3;                                 // equal numbers of producers and consumers
 
+    /// <summary>Producers are faster than consumers. Without a limit, a long run ends with more items than the time for recovery allows to take.</summary>
+    private const int MaxBacklog = 1000;
+
     private readonly ConcurrentDictionary<string, Added> _added = [];
     private readonly ConcurrentQueue<Taken> _taken = [];
     private int _perhapsTaken;
@@ -46,7 +49,11 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
                 _added.Remove(failure.MayBeApplied ? "" : item, out _);
             }
 
-            await RestAsync(random, 40);
+            do
+            {
+                await RestAsync(random, 40);
+            }
+            while (_added.Count - _taken.Count > MaxBacklog && !stop.IsCancellationRequested);
         }
     }
 
@@ -108,14 +115,38 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
             Report($"{string.Join(", ", missing)} were added and never taken");
         }
 
-        foreach (var (first, firstTaken) in _added.Values.Join(
-            taken.Values, static added => added.Item, static taken => taken.Item, static (added, taken) => (added, taken)))
+        VerifyOrder(taken.Values);
+    }
+
+    /// <summary>Compares each item with those taken before it. Of each priority, only the last taken and the last added can show a wrong order.</summary>
+    private void VerifyOrder(ICollection<Taken> all)
+    {
+        var byEnd = new Queue<Taken>(all.OrderBy(static taken => taken.End));
+        Dictionary<int, Taken> lastTaken = [], lastAdded = [];
+        foreach (var current in all.OrderBy(static taken => taken.Begin))
         {
+            while (byEnd.Peek().End < current.Begin)
+            {
+                var earlier = byEnd.Dequeue();
+                KeepLatest(lastTaken, earlier, static taken => taken.Begin);
+                KeepLatest(lastAdded, earlier, taken => _added[taken.Item].Begin);
+            }
+
             Show();
-            foreach (var late in taken.Values.Where(other => other.End < firstTaken.Begin && IsBefore(first, _added[other.Item], other)))
+            var first = _added[current.Item];
+            foreach (var late in lastTaken.Values.Union(lastAdded.Values).Where(other => IsBefore(first, _added[other.Item], other)))
             {
                 Report($"{first} was taken after {_added[late.Item]}");
             }
+        }
+    }
+
+    private void KeepLatest(Dictionary<int, Taken> byPriority, Taken taken, Func<Taken, long> timeOf)
+    {
+        var priority = _added[taken.Item].Priority;
+        if (!byPriority.TryGetValue(priority, out var kept) || timeOf(taken) > timeOf(kept))
+        {
+            byPriority[priority] = taken;
         }
     }
 
