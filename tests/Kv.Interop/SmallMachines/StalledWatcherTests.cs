@@ -5,7 +5,6 @@ using System.Text;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
-using Xunit;
 
 namespace Kv.Interop.SmallMachines;
 
