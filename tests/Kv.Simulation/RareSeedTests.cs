@@ -13,5 +13,9 @@ public sealed class RareSeedTests
     [Fact]
     public void A_history_with_many_unanswered_and_unobserved_writes_is_decided() => AssertPasses(20261306, SimPlan.Cluster with { Members = 2 });
 
+    [Fact]
+    public void A_copy_that_only_answers_with_member_lists_does_not_lock_out_its_original() =>
+        AssertPasses(20261426, SimPlan.Cluster with { Faults = FaultKinds.Copies | FaultKinds.Managed | FaultKinds.Memory | FaultKinds.Sizes });
+
     private static void AssertPasses(ulong seed, SimPlan plan) => Assert.Null(Record.Exception(() => SimRun.Run(seed, plan)));
 }

@@ -111,7 +111,12 @@ internal sealed class SimPeerTransport(SimProcess process) : IPeerTransport
                 return true;                                   // a dead process opens no stream, but its messages in flight may arrive
             }
 
-            if (sent.To.Value != 0 && receiver.Self.Value != 0 && sent.To != receiver.Self)
+            if (sent.To.Value == 0)
+            {
+                return true;                                   // a member list: PeerTransport sends it on a stream that names no sender
+            }
+
+            if (receiver.Self.Value != 0 && sent.To != receiver.Self)
             {
                 return true;                                   // addressed to a previous member: refused from any sender
             }
