@@ -17,5 +17,8 @@ public sealed class RareSeedTests
     public void A_copy_that_only_answers_with_member_lists_does_not_lock_out_its_original() =>
         AssertPasses(20261426, SimPlan.Cluster with { Faults = FaultKinds.Copies | FaultKinds.Managed | FaultKinds.Memory | FaultKinds.Sizes });
 
+    [Fact]
+    public void A_forced_member_continues_although_the_others_have_started_empty() => AssertPasses(20261350, SimPlan.Recovery);
+
     private static void AssertPasses(ulong seed, SimPlan plan) => Assert.Null(Record.Exception(() => SimRun.Run(seed, plan)));
 }

@@ -56,7 +56,7 @@ internal static class LineageConflict
         return newer.Lineage.Origin == LineageOrigin.Bootstrap || voters.Count(voter => !newer.HasServed(voter)) > voters.Count / 2;
     }
 
-    /// <summary>Orders two lineages by ancestry, then by which has taken over the other's address. The clocks decide only if both have.</summary>
+    /// <summary>Orders two lineages by ancestry, then by which has taken over the other's address. The clocks decide last.</summary>
     private static bool IsNewer(LineageSide a, LineageSide b)
     {
         if (a.Lineage.Replaces(b.Lineage) != b.Lineage.Replaces(a.Lineage))
@@ -69,6 +69,15 @@ internal static class LineageConflict
             return b.HasServed(a.Self);
         }
 
+        if (IsBootstrappedWithout(a, b) != IsBootstrappedWithout(b, a))
+        {
+            return IsBootstrappedWithout(a, b);
+        }
+
         return (a.Lineage.CreatedAt, a.Lineage.Id).CompareTo((b.Lineage.CreatedAt, b.Lineage.Id)) > 0;
     }
+
+    /// <summary>Whether one side started empty while the other's member was down. Forcing that member afterwards does not make its data the newer.</summary>
+    private static bool IsBootstrappedWithout(LineageSide empty, LineageSide forced) =>
+        empty.Lineage.Origin == LineageOrigin.Bootstrap && forced.Lineage.Origin == LineageOrigin.Forced && !empty.HasServed(forced.Self);
 }

@@ -41,6 +41,26 @@ public sealed class LineageConflictTests
         Assert.Equal((false, true), (LineageConflict.MustStop(running, forced), LineageConflict.MustStop(forced, running)));
     }
 
+    /// <summary>The others have lost their volumes, and started empty before the operator recovered the last member with data.</summary>
+    [Theory]
+    [InlineData("ABc", 'C', 1000)]
+    [InlineData("ABc", 'C', 4000)]
+    [InlineData("ABCde", 'E', 4000)]
+    public void An_empty_bootstrap_does_not_stop_the_forced_member_that_it_started_without(string emptyMembers, char survivor, long forcedAt)
+    {
+        var empty = Side(Lineage.Empty with { Id = 20, CreatedAt = 3000 }, emptyMembers, 'A');
+        var forced = Side(new Lineage(30, LineageOrigin.Forced, 6) { CreatedAt = forcedAt }.Replacing(_old), $"{survivor}", survivor);
+        Assert.Equal((true, false), (LineageConflict.MustStop(empty, forced), LineageConflict.MustStop(forced, empty)));
+    }
+
+    [Fact]
+    public void A_forced_old_volume_does_not_stop_a_bootstrap_in_which_its_address_has_served()
+    {
+        var running = Side(Lineage.Empty with { Id = 20, CreatedAt = 3000 }, "ABC", 'A');
+        var forced = Side(new Lineage(30, LineageOrigin.Forced, 6) { CreatedAt = 4000 }.Replacing(_old), "C", 'C');
+        Assert.Equal((false, true), (LineageConflict.MustStop(running, forced), LineageConflict.MustStop(forced, running)));
+    }
+
     [Fact]
     public void Only_pending_restores_of_different_states_get_the_advice_to_choose_one_backup()
     {
