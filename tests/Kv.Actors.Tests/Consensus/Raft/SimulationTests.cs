@@ -35,10 +35,11 @@ public sealed class SimulationTests
         Assert.Equal(one.Events, two.Events);
     }
 
+    /// <summary>The seed is fixed, because not every seed has every event.</summary>
     [Fact]
     public void The_faults_do_happen()
     {
-        var simulation = Run(s_first, new RaftSimulationOptions { Nodes = 3, ConfChangeEvery = 40 }, ticks: 4000);
+        var simulation = Run(seed: 1, new RaftSimulationOptions { Nodes = 3, ConfChangeEvery = 40 }, ticks: 4000);
         Assert.True(simulation.Invariants.Committed > 200, $"only {simulation.Invariants.Committed} entries committed");
         Assert.True(simulation.AnsweredReads > 20, $"only {simulation.AnsweredReads} reads answered");
         Assert.True(simulation.Crashes > 5, $"only {simulation.Crashes} crashes");
