@@ -91,11 +91,12 @@ internal sealed class Endpoint : IDisposable
     /// <param name="cancellationToken">Ends the call.</param>
     public async Task<GrpcResponse> SendAsync(string path, IMessage request, Metadata? headers, Task open, CancellationToken cancellationToken)
     {
+        var content = new GrpcContent(request, open);
         var message = new HttpRequestMessage(HttpMethod.Post, _methods.GetOrAdd(path, static (path, address) => new Uri(address, path), Address))
         {
             Version = HttpVersion.Version20,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new GrpcContent(request, open),
+            Content = content,
         };
         message.Headers.TryAddWithoutValidation("te", "trailers");
         if (headers is not null)
@@ -111,6 +112,12 @@ internal sealed class Endpoint : IDisposable
         {
             return await GrpcResponse.OpenAsync(
                 await http.SendAsync(message, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (http != _http && !content.HasStarted
+            && failure is ObjectDisposedException or HttpRequestException { HttpRequestError: HttpRequestError.Unknown })
+        {
+            // Reconnect has closed the connection that the request was waiting for. Nothing was sent, so even a write can be repeated.
+            return await SendAsync(path, request, headers, open, cancellationToken).ConfigureAwait(false);
         }
         catch (ObjectDisposedException replaced) when (http != _http)
         {

@@ -21,6 +21,7 @@ internal sealed class GrpcContent : HttpContent
     private static readonly MediaTypeHeaderValue _type = new("application/grpc");
     private readonly IMessage _message;
     private readonly Task _open;
+    private volatile bool _hasStarted;
 
     /// <summary>Prepares a body.</summary>
     /// <param name="open">The request stays open until this task completes. A watch lasts as long as its request.</param>
@@ -30,10 +31,14 @@ internal sealed class GrpcContent : HttpContent
         Headers.ContentType = _type;
     }
 
+    /// <summary>Whether any of the message may have been sent.</summary>
+    public bool HasStarted => _hasStarted;
+
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => SerializeToStreamAsync(stream, context, CancellationToken.None);
 
     protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
     {
+        _hasStarted = true;
         var size = _message.CalculateSize();
         var buffer = ArrayPool<byte>.Shared.Rent(PrefixBytes + size);
         try
