@@ -138,6 +138,10 @@ internal sealed class LeaseHolder(ClientContext context, string name, int seed)
                 return LeaseAnswer.Unknown;                        // it had no effect: nothing to log
             }
         }
+        catch (IOException)
+        {
+            return Log(LeaseAnswer.Unknown, TtlSeconds, Moment.Never);         // Grpc.Net.Client does not translate the failure of a stream's write
+        }
 
         return Log(LeaseAnswer.Unknown, TtlSeconds, Moment.Never);
     }
