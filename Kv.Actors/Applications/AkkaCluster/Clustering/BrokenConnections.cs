@@ -12,6 +12,9 @@ internal sealed class BrokenConnections
     /// <summary>Further time after a suspension. A connection that a partition has stalled may recover only when Akka.Remote replaces it.</summary>
     private static readonly TimeSpan _reconnect = TimeSpan.FromSeconds(25);
 
+    /// <summary>Time for a missed node to report too. The two ends of a connection do not notice its failure at the same moment.</summary>
+    private static readonly TimeSpan _reportTimeout = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan _oldNodesLease = TimeSpan.FromSeconds(3);
 
     /// <summary>A gap between two decisions of at least this length means that this node was paused or suspended.</summary>
@@ -20,6 +23,7 @@ internal sealed class BrokenConnections
     private Dictionary<(string Address, long Lease), MonotonicTime> _missedSince = [];
     private HashSet<string> _wereSilent = [];
     private MonotonicTime _decidedAt;
+    private MonotonicTime? _reportedSince;
 
     /// <summary>Decides on the next step of a running member.</summary>
     public PolicyStep Decide(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now)
@@ -28,6 +32,7 @@ internal sealed class BrokenConnections
         if (hasResumed)
         {
             _missedSince.Clear();
+            _reportedSince = null;
         }
 
         // A node that is in, but unknown to the gossip here, is in another part of the cluster.
@@ -50,6 +55,15 @@ internal sealed class BrokenConnections
         var candidate = FindNodeToEvict(view);
         var isEvictionUnderWay = view.Nodes.Any(static node => node.IsEvicted);
         if (candidate is null || isEvictionUnderWay)
+        {
+            _reportedSince = null;
+            return new PolicyStep.Wait();
+        }
+
+        // One report alone is a tie, which an isolated node would win against each younger node in turn.
+        _reportedSince ??= now;
+        var isReportMissing = view.Nodes.SelectMany(static node => node.Misses).Any(address => view.Find(address) is { Misses.Count: 0 });
+        if (isReportMissing && now.Since(_reportedSince.Value) < _reportTimeout)
         {
             return new PolicyStep.Wait();
         }

@@ -131,6 +131,17 @@ public sealed class MembershipPolicyTests
         Assert.IsType<PolicyStep.Wait>(DecideUntil(12, View(6, told), members));
     }
 
+    /// <summary>The other node may miss all nodes, which only its own report shows.</summary>
+    [Fact]
+    public void An_eviction_waits_two_seconds_for_the_report_of_the_other_node()
+    {
+        _policy.Entered(1);
+        ClusterNode[] nodes = [Node("b:1", 2) with { IsIn = true }, _self with { IsIn = true, Misses = ["b:1"] }];
+        AkkaMember[] members = [Member(nodes[0]) with { IsReachable = false }, Member(nodes[1])];
+        Assert.IsType<PolicyStep.Wait>(DecideUntil(11, View(9, nodes), members));
+        Assert.Equal("b:1", Assert.IsType<PolicyStep.Evict>(DecideUntil(12, View(9, nodes), members)).Node.Address);
+    }
+
     [Fact]
     public void A_node_that_no_other_reaches_is_evicted_even_if_it_came_first()
     {
