@@ -8,7 +8,7 @@ internal sealed class MembershipChecks(SimulatedCluster cluster)
     /// <summary>The part of an outage or a pause that may count as silence: an answer that arrives during it, and the gap after it.</summary>
     private const int MiscountedPerInterruption = 2_250;
 
-    private readonly HashSet<(int Uid, int Attempt)> _evicted = [];
+    private readonly HashSet<(int Uid, int Attempt, bool MayRegisterAgain)> _evicted = [];
     private readonly Dictionary<(long Modified, int Observer), long> _silences = [];
     private readonly HashSet<int> _observing = [];
     private long _lastBroken = long.MinValue / 2;
@@ -30,7 +30,8 @@ internal sealed class MembershipChecks(SimulatedCluster cluster)
         foreach (var node in AreEvictionsFinal ? cluster.Nodes.Where(static node => node.HandlesMessages) : [])
         {
             var attempt = cluster.Store.Current[node.Address] is { } key && key.Uid == node.Self ? key.Attempt : (int?)null;
-            if (_evicted.Any(evicted => evicted.Uid == node.Self && evicted.Attempt == (attempt ?? evicted.Attempt)))
+            var evictions = _evicted.Where(evicted => evicted.Uid == node.Self);
+            if (evictions.Any(evicted => attempt is null || (evicted.Attempt == attempt && !evicted.MayRegisterAgain)))
             {
                 throw Broken($"{node.Index} handles messages after its eviction");
             }
@@ -70,8 +71,10 @@ internal sealed class MembershipChecks(SimulatedCluster cluster)
             return;                                            // an attempt to join that the node itself has given up
         }
 
-        _evicted.Add((node.Uid, node.Attempt));
-        if (!cluster.Nodes.Any(process => process.IsAlive && process.Self == node.Uid))
+        // A node that never learned of its registration repeats it. It has not joined, so nothing depends on the first one.
+        var process = cluster.Nodes.FirstOrDefault(each => each.IsAlive && each.Self == node.Uid);
+        _evicted.Add((node.Uid, node.Attempt, MayRegisterAgain: process is { IsFenced: false, IsMember: false }));
+        if (process is null)
         {
             return;
         }

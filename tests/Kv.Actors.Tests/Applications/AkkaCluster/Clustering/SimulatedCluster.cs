@@ -50,6 +50,9 @@ internal sealed class SimulatedCluster
 
     public PlantedBug Bug { get; init; }
 
+    /// <summary>Whether nodes of release 0.1.0 run during the random faults.</summary>
+    public bool HasOldNodes { get; init; }
+
     /// <summary>Whether some requests and answers are late or lost.</summary>
     public bool IsLossy { get; set; }
 
@@ -192,7 +195,8 @@ internal sealed class SimulatedCluster
                 node.Port += Random.Next(2);
                 break;
             case 2:
-                node.Pause(Random.Next(100, 30_000), sleeps: Random.Next(2) == 0 && Nodes.All(static any => any.Timeouts.DownAfter > TimeSpan.Zero));
+                var length = Random.Next(100, 30_000);
+                node.Pause(length, sleeps: Random.Next(2) == 0 && ToleratesSleep(node, length));
                 break;
             case < 7:
                 node.Pause(Random.Next(untilEviction - 500, untilEviction + 1_000));          // resuming races with the eviction
@@ -207,6 +211,13 @@ internal sealed class SimulatedCluster
                 _cuts.Clear();
                 break;
         }
+    }
+
+    /// <summary>A node does not notice a sleep that is shorter than its lease. Only the grace period covers that, and release 0.1.0 gives none.</summary>
+    private bool ToleratesSleep(SimulatedNode node, int milliseconds)
+    {
+        var isNoticed = milliseconds >= node.Timeouts.Lease.TotalMilliseconds;
+        return (isNoticed || !HasOldNodes) && Nodes.All(static any => any.Timeouts.DownAfter > TimeSpan.Zero);
     }
 
     private void Gossip()

@@ -48,6 +48,9 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index)
 
     public bool IsMember => IsAlive && Known.Contains(Self);
 
+    /// <summary>Whether its actors depend on a lease, as they do once it has seen its registration.</summary>
+    public bool IsFenced => _setup.Fence.Lease is not null;
+
     public bool HandlesMessages => Runs && IsMember && _setup.Fence.IsOpen;
 
     public bool RunsSingleton => HandlesMessages && Known.MinBy(uid => cluster.Order[uid]) == Self;

@@ -108,7 +108,7 @@ public sealed class SingletonSimulationTests
         }
 
         Assert.True(cluster.RunUntil(() => isolated.Self != run, 10_000), cluster.Trace);
-        Assert.True(cluster.Departures <= 2, cluster.Trace);                 // the first report may come from the other side, and is a tie
+        Assert.True(cluster.Departures == 1, cluster.Trace);
         Recovers(cluster, 10_000);
     });
 
@@ -162,7 +162,7 @@ public sealed class SingletonSimulationTests
     [Fact]
     public Task Nodes_of_the_previous_release_are_safe_beside_new_nodes() => ForSeedsAsync(TestSeeds.Of(8, 1000), seed =>
     {
-        var cluster = new SimulatedCluster(seed, 3 + (seed % 2)) { IsLossy = true };
+        var cluster = new SimulatedCluster(seed, 3 + (seed % 2)) { IsLossy = true, HasOldNodes = true };
         for (var round = 0; round < 6; round++)
         {
             cluster.Nodes.ToList().ForEach(node => node.IsOld = cluster.Random.Next(2) == 0);
