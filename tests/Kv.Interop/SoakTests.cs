@@ -58,6 +58,18 @@ public sealed class SoakTests : IDisposable
         Assert.Equal(2 + 4, Calls.Length);
     }
 
+    [InteropFact("python3", "git")]
+    public async Task Tests_that_measure_time_have_their_own_steps()
+    {
+        await CopyScriptAsync();
+        await File.WriteAllTextAsync(Path.Combine(Clone, "tests", "Kv.Chaos", "Added.cs"), "[Timed] class A; [Timed(RunsAlone = true)] class B;");
+
+        (await SoakAsync("", "--only=tests")).Succeeded();
+
+        var filters = Calls.Select(static call => call.Split([" --filter ", " -- "], StringSplitOptions.None)[1]);
+        Assert.Equal(["Timed!=true&Timed!=alone", "Timed=true", "Timed=alone"], filters);
+    }
+
     [InteropFact("actionlint")]
     public async Task The_workflow_is_valid()
     {
