@@ -10,6 +10,7 @@ namespace Kv.Simulation;
 [Heavy]
 public class SlowDiskTests
 {
+    /// <summary>Counted from the start of the clients, which wait until all members serve.</summary>
     private static readonly TimeSpan _begin = TimeSpan.FromSeconds(5), _end = TimeSpan.FromSeconds(35);
 
     [Theory]
@@ -56,26 +57,35 @@ public class SlowDiskTests
         foreach (var seed in SimSeeds.Of(3, 30))
         {
             SimMachine? frozen = null;
-            var ledUntil = TimeSpan.Zero;
+            var (idleUntil, ledUntil) = (TimeSpan.Zero, TimeSpan.Zero);
             Run(seed, members: 3, (process, isSlow) =>
             {
                 if (isSlow && process.Raft is { Role: Role.Leader } && (frozen ??= process.Machine) == process.Machine)
                 {
                     ledUntil = new TimeSpan(process.Machine.World.Timeline.Now);
+                    var isIdle = idleUntil == TimeSpan.Zero || !frozen.Drive.IsWritingLog;         // only a write shows that the disk is frozen
+                    idleUntil = isIdle ? ledUntil : idleUntil;
                 }
 
                 process.Machine.Drive.Overload = isSlow && process.Machine == frozen ? _end - _begin : TimeSpan.Zero;
             });
 
-            Assert.InRange(ledUntil - _begin, TimeSpan.FromSeconds(0.9), TimeSpan.FromSeconds(2));
+            Assert.InRange(ledUntil - idleUntil, TimeSpan.FromSeconds(0.9), TimeSpan.FromSeconds(2));
         }
     }
 
     /// <summary>Runs a seed. After each turn, the action is told whether it is the time for slow disks.</summary>
-    private static void Run(ulong seed, int members, Action<SimProcess, bool> afterTurn) => SimRun.Run(seed, SimPlan.Cluster with
+    private static void Run(ulong seed, int members, Action<SimProcess, bool> afterTurn)
     {
-        Members = members,
-        Faults = FaultKinds.None,
-        Plant = world => world.AfterTurn = process => afterTurn(process, world.Timeline.Now >= _begin.Ticks && world.Timeline.Now < _end.Ticks),
-    });
+        long? servesSince = null;
+        SimRun.Run(seed, SimPlan.Cluster with { Members = members, Faults = FaultKinds.None, Plant = world => world.AfterTurn = AfterTurn });
+
+        void AfterTurn(SimProcess process)
+        {
+            var world = process.Machine.World;
+            servesSince ??= world.AllServe() ? world.Timeline.Now : null;
+            var passed = world.Timeline.Now - servesSince;
+            afterTurn(process, passed >= _begin.Ticks && passed < _end.Ticks);
+        }
+    }
 }
