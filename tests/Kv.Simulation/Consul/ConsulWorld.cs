@@ -114,6 +114,7 @@ internal sealed class ConsulWorld : IHealthLog
         faults.Begin();
         Advance(time);
         faults.End();
+        World.Links.KeepsOrder = true;                         // a forwarded write that is overtaken is lost, and only repeated after its timeout
         ExpectAllServing();
     }
 
