@@ -122,10 +122,6 @@ internal sealed class SimRun
                 new FullDiskScenario(_world, _random.Fork()).Run();
             }
         }
-        catch (ViolationException) when (_world.Setup.Plan.Faults.HasFlag(FaultKinds.Memory) && MemoryFaults.HasSpread(_world))
-        {
-            _faults.Count(MemoryFaults.Spread, 0);
-        }
         catch (ViolationException e)
         {
             throw new ViolationException($"{e.Message}\n{Where()}", e);

@@ -351,8 +351,7 @@ internal sealed class FaultInjector
         _members.Follow(machine);
     }
 
-    /// <summary>Counts a fault for the report.</summary>
-    public void Count(string kind, int machine)
+    private void Count(string kind, int machine)
     {
         _counts[kind] = _counts.GetValueOrDefault(kind) + 1;
         _world.Happened(Happening.Fault, Fingerprint.Of(kind), machine, 0);

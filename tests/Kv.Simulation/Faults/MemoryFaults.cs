@@ -15,25 +15,14 @@ internal sealed class MemoryFaults(SimWorld world, Action<string, int> count)
     /// <summary>The name of this fault in the report.</summary>
     public const string Name = "value changed in memory";
 
-    /// <summary>The report's name for a run that ends early, because the value <see cref="HasSpread"/>.</summary>
-    public const string Spread = "changed value sent in a snapshot";
-
     /// <summary>The value that the client has put.</summary>
     public const string Value = "value";
-
-    private const string ChangedValue = "walue";
 
     private static readonly byte[] _key = Encoding.UTF8.GetBytes(Key);
 
     /// <summary>Whether a member has the right value. A change disappears if the member drops the value from memory, and reads it from its log again.</summary>
-    public static bool HasRightValue(SimMachine machine) => ReadValue(machine) == Value;
-
-    /// <summary>Whether the member with the changed value leads, and another member has got that value from it. The manual states this limit.</summary>
-    public static bool HasSpread(SimWorld world)
-    {
-        var changed = world.Used.Where(static machine => ReadValue(machine) == ChangedValue).ToList();
-        return changed.Count > 1 && changed.Exists(static machine => machine is { Differs: true, Process.Raft.Role: Role.Leader });
-    }
+    public static bool HasRightValue(SimMachine machine) =>
+        machine.Process?.Node?.PublishedState.Current.Kv.Get(_key) is { } version && Encoding.UTF8.GetString(version.ReadValue().ToArray()) == Value;
 
     /// <summary>Changes the value if all members are present and equal, and there are enough to outvote one member.</summary>
     public void Change(SimMachine machine)
@@ -53,13 +42,8 @@ internal sealed class MemoryFaults(SimWorld world, Action<string, int> count)
 
         count(Name, machine.Number);
         machine.HasDifferingData();
-        var value = Encoding.UTF8.GetBytes(ChangedValue);
+        var value = version.ReadValue().ToArray();
+        value[0] ^= 1;
         version.MoveValue(new ValuePlace(value, 0, value.Length));
-    }
-
-    private static string? ReadValue(SimMachine machine)
-    {
-        var version = machine.Process?.Node?.PublishedState.Current.Kv.Get(_key);
-        return version is null ? null : Encoding.UTF8.GetString(version.ReadValue().ToArray());
     }
 }

@@ -14,17 +14,13 @@ public sealed class FairShareTests
     public void A_tenant_that_is_alone_gets_all_the_time() => Assert.InRange(Run([new Team(1, Clients: 100, Steps: 50)])[0], 0.99, 1);
 
     [Fact]
-    public void Busy_tenants_usually_get_about_equal_time() =>
-        Assert.All(Enumerable.Range(1, 8).SelectMany(RunTwoBusyTeams), static share => Assert.InRange(share, 0.4, 0.6));
+    public void Busy_tenants_get_equal_time_whatever_their_clients_and_requests() => Assert.All(TestSeeds.Of(8, 200), static seed =>
+    {
+        var random = new Prng((ulong)seed);
+        var shares = Run([new Team(1, Clients: 10, random.NextInt(5, 100)), new Team(2, Clients: 1000, random.NextInt(1, 100))]);
 
-    [Fact]
-    public void Each_of_two_busy_tenants_gets_a_third_whatever_their_clients_and_requests() =>
-        Assert.All(TestSeeds.Of(8, 200), static seed => Assert.InRange(RunTwoBusyTeams(seed).Min(), 1.0 / 3, 0.5));
-
-    /// <summary>The most unequal pair of sizes: a large request is also charged while it waits behind small ones.</summary>
-    [Fact]
-    public void Large_requests_get_a_third_beside_small_ones() =>
-        Assert.InRange(Run([new Team(1, Clients: 10, Steps: 19), new Team(2, Clients: 1000, Steps: 66)])[1], 1.0 / 3, 0.5);
+        Assert.All(shares, static share => Assert.InRange(share, 0.4, 0.6));
+    });
 
     [Theory]
     [InlineData(new[] { 2 }, new int[0], 0.4)]                 // a quiet tenant
@@ -64,12 +60,6 @@ public sealed class FairShareTests
         Assert.Equal(KvError.Canceled, share.TakeNext(queue, default)!.Error);
         Assert.Equal(KvError.RequestTooManyRequests, share.TakeNext(queue, default(MonotonicTime).Plus(2 * _length))!.Error);
         Assert.Equal(_step, queue.Running);
-    }
-
-    private static double[] RunTwoBusyTeams(int seed)
-    {
-        var random = new Prng((ulong)seed);
-        return Run([new Team(1, Clients: 10, random.NextInt(5, 100)), new Team(2, Clients: 1000, random.NextInt(1, 100))]);
     }
 
     /// <summary>Returns the part of the time in which the member has worked for each team. Requests take twice as long as they are estimated.</summary>
