@@ -97,6 +97,7 @@ public sealed class RecoverCommandTests
         ];
         var done = (await RecoverAsync("", [.. flags, "--yes"])).Succeeded();
         Assert.Contains("All changes after revision 2 are lost.", done, StringComparison.Ordinal);
+        Assert.Contains("The member is restored.", done, StringComparison.Ordinal);
         Assert.Contains("holds revision 3, 2 keys: it is set aside", done, StringComparison.Ordinal);
         await member.LaunchAsync();
         Assert.Equal("kept\nyes\n", await CtlAsync("--endpoints", member.Endpoint, "get", "", "--prefix"));
@@ -113,6 +114,7 @@ public sealed class RecoverCommandTests
         await File.WriteAllTextAsync(settings, $"kv.cluster.restore-from = \"{backup}\"", TestContext.Current.CancellationToken);
         var alone = await RecoverAsync("", "--yes", $"--data-dir={member.DataDir}", "--hocon", settings);
         Assert.Contains("holds revision 3, 2 keys.", alone.Succeeded(), StringComparison.Ordinal);
+        Assert.Contains("The member is recovered.", alone.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("forcing", alone.Error, StringComparison.Ordinal);
         await member.LaunchAsync();
         Assert.Equal("kept\nyes\nlater\nyes\n", await CtlAsync("--endpoints", member.Endpoint, "get", "", "--prefix"));

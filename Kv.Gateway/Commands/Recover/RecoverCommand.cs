@@ -113,6 +113,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
 
         recovery.ForceNewCluster();
         await output.WriteLineAsync("""
+            The member is recovered.
             Start this member as usual: it then serves alone. Add the others as new members, on machines without data:
             etcdctl member add NAME --peer-urls=URL
             """).ConfigureAwait(false);
@@ -147,8 +148,10 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
         }
 
         recovery.Restore();
-        await output.WriteLineAsync(
-            "Start the members as usual once this is done on all of them. The cluster serves when a majority of them runs.").ConfigureAwait(false);
+        await output.WriteLineAsync("""
+            The member is restored.
+            Start the members as usual once this is done on all of them. The cluster serves when a majority of them runs.
+            """).ConfigureAwait(false);
         return true;
     }
 
