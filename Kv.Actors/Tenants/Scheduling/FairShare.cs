@@ -4,7 +4,7 @@ namespace Kv.Actors.Tenants.Scheduling;
 
 /// <summary>Decides when the requests of tenants run on one member. It has no clock and no lock.</summary>
 /// <remarks>
-/// <para>A request costs the time for which it ran, divided by weight among all that ran with it. Each tenant has a token bucket of such time:</para>
+/// <para>The <see cref="CostMeter"/> finds the time that requests cost. Each tenant has a token bucket of such time:</para>
 /// <code>
 ///  active tenants           share of each busy one
 ///  busy                     everything
@@ -14,23 +14,27 @@ namespace Kv.Actors.Tenants.Scheduling;
 /// </code>
 /// <para>All members apply every write, so a tenant's share is divided among the members on which it is busy.</para>
 /// </remarks>
-/// <param name="busyShare">The part of the time that the busy tenants get together while a quiet one is active.</param>
-/// <param name="maxWait">The time after which a waiting request is refused.</param>
-internal sealed class FairShare(double busyShare, TimeSpan maxWait)
+internal sealed class FairShare
 {
-    /// <summary>Limit of a cost as a multiple of the weight. Beyond it, the request has only waited, such as for a disk or an election.</summary>
-    private const int MaxSlowdown = 8;
-
     private static readonly TimeSpan _soleWindow = TimeSpan.FromMilliseconds(50), _burst = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _memory = TimeSpan.FromSeconds(2), _longestPause = TimeSpan.FromSeconds(2), _reportLife = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<int, TenantQueue> _queues = [];
     private readonly Dictionary<ulong, (TenantActivity Report, MonotonicTime At)> _peers = [];
-    private TimeSpan _running;
-    private double _progress;                                  // the integral of time over the running weight
-    private MonotonicTime _progressAt;
+    private readonly double _busyShare;
+    private readonly TimeSpan _maxWait;
+    private readonly CostMeter _meter;
     private int _active;
     private int _busy;
+
+    /// <param name="busyShare">The part of the time that the busy tenants get together while a quiet one is active.</param>
+    /// <param name="maxWait">The time after which a waiting request is refused.</param>
+    public FairShare(double busyShare, TimeSpan maxWait)
+    {
+        _busyShare = busyShare;
+        _maxWait = maxWait;
+        _meter = new CostMeter(Charge);
+    }
 
     /// <summary>The running weight at which a tenant's next request waits, while other tenants are active.</summary>
     public static TimeSpan SharedWindow { get; } = TimeSpan.FromMilliseconds(3);
@@ -84,7 +88,7 @@ internal sealed class FairShare(double busyShare, TimeSpan maxWait)
         {
             ticket.Error = KvError.Canceled;
         }
-        else if (waited > maxWait)
+        else if (waited > _maxWait)
         {
             ticket.Error = KvError.RequestTooManyRequests;
             queue.Refusals++;
@@ -106,11 +110,8 @@ internal sealed class FairShare(double busyShare, TimeSpan maxWait)
     /// <summary>Ends a request that has started, and charges its cost.</summary>
     public void Finish(Ticket ticket, MonotonicTime now)
     {
-        Advance(now);
-        _running -= ticket.Weight;
         ticket.Queue.Running -= ticket.Weight;
-        var shared = ticket.Weight * Math.Min(MaxSlowdown, _progress - ticket.StartedAt);
-        Charge(ticket.Queue, shared > ticket.Measured ? shared : ticket.Measured, now);
+        _meter.Finish(ticket, now);
     }
 
     /// <summary>Charges time to a tenant.</summary>
@@ -187,7 +188,7 @@ internal sealed class FairShare(double busyShare, TimeSpan maxWait)
     private double ShareOf(TenantQueue queue)
     {
         var rivals = queue.IsBusy ? _busy : _busy + 1;
-        var total = _active > rivals ? busyShare : 1;
+        var total = _active > rivals ? _busyShare : 1;
         return total / (rivals * (queue.BusyPeers + 1));
     }
 
@@ -196,16 +197,8 @@ internal sealed class FairShare(double busyShare, TimeSpan maxWait)
 
     private void Start(Ticket ticket, MonotonicTime now)
     {
-        Advance(now);
-        _running += ticket.Weight;
         ticket.Queue.Running += ticket.Weight;
-        ticket.StartedAt = _progress;
-    }
-
-    private void Advance(MonotonicTime now)
-    {
-        _progress = _running == TimeSpan.Zero ? 0 : _progress + (now.Since(_progressAt) / _running);
-        _progressAt = now;
+        _meter.Start(ticket, now);
     }
 
     private void Repay(TenantQueue queue, MonotonicTime now)

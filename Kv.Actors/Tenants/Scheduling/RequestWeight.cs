@@ -1,6 +1,6 @@
 namespace Kv.Actors.Tenants.Scheduling;
 
-/// <summary>Estimates the work of a request before it runs. The estimates divide the measured time among the requests that run together.</summary>
+/// <summary>Estimates the work of a request before it runs. The estimates divide the measured time among the requests that end together.</summary>
 internal static class RequestWeight
 {
     private const long WriteNanoseconds = 10_000, WrittenByteNanoseconds = 6, ScannedKeyNanoseconds = 200;

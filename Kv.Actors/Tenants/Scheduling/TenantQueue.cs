@@ -2,7 +2,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Tenants.Scheduling;
 
-/// <summary>The requests of one tenant on this member. Only <see cref="FairShare"/> changes it.</summary>
+/// <summary>The requests of one tenant on this member. Only <see cref="FairShare"/> and its <see cref="CostMeter"/> change it.</summary>
 /// <remarks>Small and large requests wait apart and alternate, so that a tenant's leader election is not stuck behind all its own lists.</remarks>
 /// <param name="id">The tenant's id; 0 for the clients that belong to no tenant.</param>
 internal sealed class TenantQueue(int id)
@@ -18,6 +18,9 @@ internal sealed class TenantQueue(int id)
 
     /// <summary>The weight of the requests that run.</summary>
     public TimeSpan Running { get; set; }
+
+    /// <summary>The requests whose cost is not yet fully charged.</summary>
+    public EndedRequests Ended { get; set; }
 
     /// <summary>The time that the tenant has used beyond its share, as of <see cref="DebtAt"/>.</summary>
     public TimeSpan Debt { get; set; }

@@ -3,7 +3,7 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Tenants.Scheduling;
 
 /// <summary>One request in the <see cref="FairShare"/>.</summary>
-/// <param name="weight">From <see cref="RequestWeight"/>.</param>
+/// <param name="weight">From <see cref="RequestWeight"/>; above zero.</param>
 internal class Ticket(TenantQueue queue, TimeSpan weight)
 {
     public TenantQueue Queue => queue;
@@ -16,8 +16,8 @@ internal class Ticket(TenantQueue queue, TimeSpan weight)
     /// <summary>The time at which it began to wait, or to be measured.</summary>
     public MonotonicTime Since { get; set; }
 
-    /// <summary>The scheduler's progress when it began to run.</summary>
-    public double StartedAt { get; set; }
+    /// <summary>The time at which it began to run.</summary>
+    public MonotonicTime StartedAt { get; set; }
 
     /// <summary>Cancelled when the client of a waiting request has gone.</summary>
     public CancellationToken Aborted { get; set; }

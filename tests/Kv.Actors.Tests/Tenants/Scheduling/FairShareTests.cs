@@ -22,6 +22,18 @@ public sealed class FairShareTests
         Assert.All(shares, static share => Assert.InRange(share, 0.4, 0.6));
     });
 
+    /// <summary>A large request is not charged for the time in which it waits behind small ones.</summary>
+    [Theory]
+    [InlineData(19, 66)]
+    [InlineData(25, 70)]
+    [InlineData(99, 1)]
+    public void Large_and_small_requests_get_half_of_the_time_each(int fewSteps, int manySteps)
+    {
+        var shares = Run([new Team(1, Clients: 10, fewSteps), new Team(2, Clients: 1000, manySteps)]);
+
+        Assert.All(shares, static share => Assert.Equal(0.5, share, tolerance: 0.02));
+    }
+
     [Theory]
     [InlineData(new[] { 2 }, new int[0], 0.4)]                 // a quiet tenant
     [InlineData(new[] { 2 }, new[] { 2 }, 0.5)]                // a busy one
@@ -47,6 +59,51 @@ public sealed class FairShareTests
     }
 
     [Fact]
+    public void Requests_that_end_together_share_their_time_by_weight()
+    {
+        var share = new FairShare(0.4, _length);
+        var small = new Ticket(share.QueueOf(1), _step);
+        var large = new Ticket(share.QueueOf(2), 3 * _step);
+        share.TryStart(small, default);
+        share.TryStart(large, default);
+        share.Finish(small, At(8));
+        share.Finish(large, At(8));
+
+        Assert.Equal(2 * _step, small.Queue.Used);
+        Assert.Equal(6 * _step, large.Queue.Used);
+    }
+
+    [Fact]
+    public void Short_reads_are_not_charged_for_a_write_that_runs_meanwhile()
+    {
+        var share = new FairShare(0.4, _length);
+        var write = new Ticket(share.QueueOf(1), 20 * _step);
+        share.TryStart(write, default);
+        for (var step = 10; step < 100; step += 10)
+        {
+            var read = new Ticket(share.QueueOf(2), _step);
+            share.TryStart(read, At(step));
+            share.Finish(read, At(step + 1));
+        }
+
+        share.Finish(write, At(100));
+
+        Assert.Equal(9 * _step, share.QueueOf(2).Used);
+        Assert.InRange(write.Queue.Used, 85 * _step, 91 * _step);      // it shares its round with the last read
+    }
+
+    [Fact]
+    public void A_request_costs_at_least_its_measured_time()
+    {
+        var share = new FairShare(0.4, _length);
+        var ticket = new Ticket(share.QueueOf(1), _step) { Measured = 50 * _step };
+        share.TryStart(ticket, default);
+        share.Finish(ticket, At(60));
+
+        Assert.Equal(50 * _step, ticket.Queue.Used);
+    }
+
+    [Fact]
     public void A_small_request_overtakes_large_ones_and_abandoned_or_late_ones_never_run()
     {
         var share = new FairShare(0.4, _length);
@@ -61,6 +118,8 @@ public sealed class FairShareTests
         Assert.Equal(KvError.RequestTooManyRequests, share.TakeNext(queue, default(MonotonicTime).Plus(2 * _length))!.Error);
         Assert.Equal(_step, queue.Running);
     }
+
+    private static MonotonicTime At(int steps) => default(MonotonicTime).Plus(steps * _step);
 
     /// <summary>Returns the part of the time in which the member has worked for each team. Requests take twice as long as they are estimated.</summary>
     private static double[] Run(Team[] teams, TenantActivity? peer = null)
