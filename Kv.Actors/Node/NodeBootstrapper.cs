@@ -209,7 +209,7 @@ internal sealed class NodeBootstrapper
         };
         checkpoints.Attach(
             new LoggedValues(directory.WalPath, StorageExtension.For(system).Log!.Wal, RaftActor.Id),
-            failure => setup.Ended.TrySetResult(NodeExitReason.ValueLost(failure.Message)));
+            failure => setup.Ended.TrySetResult(NodeExitReason.ValueUnusable(failure)));
         var log = Logging.GetLogger(system, nameof(LostValues));
         checkpoints.Segments.Lost = new LostValues(
             member.PublishedState, identity.Member, term => member.Status.Raft is { IsLeader: true } raft && raft.Term == term,

@@ -18,6 +18,10 @@ public sealed class RareSeedTests
         AssertPasses(20261426, SimPlan.Cluster with { Faults = FaultKinds.Copies | FaultKinds.Managed | FaultKinds.Memory | FaultKinds.Sizes });
 
     [Fact]
+    public void A_snapshot_does_not_spread_a_value_that_has_changed_in_memory() =>
+        AssertPasses(20261425, SimPlan.Cluster with { Faults = FaultKinds.Copies | FaultKinds.Managed | FaultKinds.Memory | FaultKinds.Sizes });
+
+    [Fact]
     public void A_forced_member_continues_although_the_others_have_started_empty() => AssertPasses(20261350, SimPlan.Recovery);
 
     private static void AssertPasses(ulong seed, SimPlan plan) => Assert.Null(Record.Exception(() => SimRun.Run(seed, plan)));

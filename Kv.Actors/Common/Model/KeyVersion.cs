@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Kv.Persistence.Io;
 
 namespace Kv.Actors.Model;
 
@@ -35,7 +36,10 @@ public sealed class KeyVersion
     /// <summary>Creates the version that a put makes, with a value that may lie in a file.</summary>
     internal KeyVersion(byte[] key, in ValuePlace value, Revision mod, long createRevision, long version, LeaseId lease)
     {
-        (_holder, _offset, ValueLength, _checksum) = (value.Holder, OffsetInHolder(value), value.Length, value.Checksum);
+        _holder = value.Holder;
+        _offset = OffsetInHolder(value);
+        ValueLength = value.Length;
+        _checksum = value.Holder is byte[] bytes ? Crc32C.Compute(bytes.AsSpan(_offset, value.Length)) : value.Checksum;
         ModRevision = mod.Main;
         Sub = mod.Sub;
         var sinceCreate = (ulong)(mod.Main - createRevision);
@@ -111,15 +115,25 @@ public sealed class KeyVersion
     /// <summary>Whether a read has shown that the value is lost: see <see cref="LostValueException"/>.</summary>
     internal bool IsLost => InFile?.HasLost(this) == true;
 
-    /// <summary>The CRC-32C of the value; known if the value is or was in a file.</summary>
+    /// <summary>The CRC-32C that the value had when it was put or loaded.</summary>
     internal uint Checksum => _checksum;
 
     private WideFields Wide => Unsafe.As<WideFields>(_key);
 
-    /// <summary>Returns the CRC-32C of the value, without reading a file.</summary>
+    /// <summary>Returns the CRC-32C of the value as it is now, without reading a file.</summary>
     internal uint ValueChecksum() => Place is var (holder, offset) && holder.GetType() == typeof(byte[])
-        ? Kv.Persistence.Io.Crc32C.Compute(Unsafe.As<byte[]>(holder).AsSpan((int)offset, ValueLength))
+        ? Crc32C.Compute(Unsafe.As<byte[]>(holder).AsSpan((int)offset, ValueLength))
         : _checksum;
+
+    /// <summary>Verifies a value in memory, before a file gives it a new checksum. A value in a file is verified by each read.</summary>
+    /// <exception cref="ChangedValueException">The value has changed.</exception>
+    internal void VerifyValue()
+    {
+        if (ValueChecksum() != _checksum)
+        {
+            throw new ChangedValueException(ModRevision);
+        }
+    }
 
     /// <summary>The value's bytes, which never change; empty for a tombstone.</summary>
     /// <remarks>

@@ -55,7 +55,7 @@ internal sealed class SnapshotSource : ISnapshotSource
     /// <param name="grown">Called on this thread when more can be sent; not again before <see cref="TakeGrown"/>.</param>
     /// <exception cref="IOException">The disk is full or failing.</exception>
     public void Write(StoreRoot root, Action grown) => _file.Write(
-        writer => EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer)),
+        writer => EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), root.Kv.Records().Select(Verified)),
         () =>
         {
             if (Interlocked.Exchange(ref _told, 1) == 0)
@@ -82,5 +82,11 @@ internal sealed class SnapshotSource : ISnapshotSource
     {
         _file.Release();
         _snapshots.Disk.Delete(_file.Path);
+    }
+
+    private static KeyVersion Verified(KeyVersion record)
+    {
+        record.VerifyValue();
+        return record;
     }
 }

@@ -58,6 +58,9 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
         $"a value cannot be read from the disk any more; the next start verifies its file and, if it is damaged, "
             + $"uses the previous checkpoint and the log if they have the value: {reason}");
 
+    /// <summary>A value has changed in memory, or can no longer be read from its file.</summary>
+    internal static NodeExitReason ValueUnusable(Exception failure) => failure is ChangedValueException ? new(failure.Message) : ValueLost(failure.Message);
+
     /// <summary>The log could not be written: a full disk, an error of the device, a file system that has become read-only.</summary>
     public static NodeExitReason LogFailed(string reason) => new(reason);
 

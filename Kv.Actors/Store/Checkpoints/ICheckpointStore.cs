@@ -56,7 +56,7 @@ internal interface ICheckpointStore
 
     /// <summary>Allows values to be read from the write-ahead log until a checkpoint has them.</summary>
     /// <param name="log">Finds the values.</param>
-    /// <param name="readFailed">Called on any thread if a value cannot be read from a file. The node must then stop.</param>
+    /// <param name="readFailed">Called on any thread if a value cannot be read from a file, or has changed in memory. The node must then stop.</param>
     void Attach(LoggedValues log, Action<Exception> readFailed);
 
     /// <summary>Whether a state is saved, and sent to members, as segments.</summary>

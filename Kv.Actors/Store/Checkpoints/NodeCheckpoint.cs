@@ -27,6 +27,7 @@ internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, 
     public void WriteTo(BoltWriter writer)
     {
         _records = [.. root.Kv.Records()];                     // only once, because sorting the records that survived a compaction is slow
+        Array.ForEach(_records, record => ValuePlacement.Verify(record, values));
         EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), _records);
         WriteRaft(writer, raft);
     }

@@ -341,10 +341,11 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
 
     private int Add(SegmentWriter writer, KeyVersion record)
     {
+        ValuePlacement.Verify(record, store.Values);
         var value = record.InFile is null ? record.ReadValue().Span : Read(record);
         var id = new RecordId(record.ModRevision, record.Sub);
         var weight = KvWire.BoltBytes(record);
-        var fields = new RecordFields(id, record.CreateRevision, record.Version, record.Lease.Value, value.Length, record.ValueChecksum());
+        var fields = new RecordFields(id, record.CreateRevision, record.Version, record.Lease.Value, value.Length, record.Checksum);
         writer.Add(record.Key, fields, value, weight);
         return weight;
     }

@@ -54,8 +54,24 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <summary>The segments and the files of the log that values are read from.</summary>
     public OpenValueFiles OpenFiles { get; } = new(FullCollection.Begin);
 
-    /// <summary>Called on any thread when a read fails. The node must then stop.</summary>
+    /// <summary>Called on any thread when a read fails, or a value in memory has changed. The node must then stop.</summary>
     public Action<Exception>? ReadFailed { get; set; }
+
+    /// <summary>Verifies a value for a checkpoint. A changed value stops the node, while the log or an older checkpoint still has the right one.</summary>
+    /// <param name="values">The node's values; null if no node runs on this state.</param>
+    /// <exception cref="ChangedValueException">The value has changed.</exception>
+    public static void Verify(KeyVersion record, ValuePlacement? values)
+    {
+        try
+        {
+            record.VerifyValue();
+        }
+        catch (ChangedValueException changed)
+        {
+            values?.ReadFailed?.Invoke(changed);
+            throw;
+        }
+    }
 
     /// <summary>Prepares to load a state whose values stay in its file.</summary>
     /// <param name="path">A verified checkpoint or received snapshot. It may be deleted while values are read from it.</param>

@@ -27,7 +27,7 @@ internal sealed class ExportedDatabase(MvccRoot keys, EtcdMetadata metadata, IEn
     {
         foreach (var record in WriteAroundRecords(writer))
         {
-            KvWire.WriteRecordValue(Reserve(writer, record), record);
+            Add(writer, record);
         }
     }
 
@@ -53,7 +53,7 @@ internal sealed class ExportedDatabase(MvccRoot keys, EtcdMetadata metadata, IEn
         var writer = new BoltWriter(piece, meta);
         foreach (var record in WriteAroundRecords(writer))
         {
-            KvWire.WriteRecordValue(Reserve(writer, record), record);
+            Add(writer, record);
             if (piece.Length >= pieceBytes)
             {
                 yield return piece.GetBuffer().AsMemory(0, (int)piece.Length);
@@ -87,6 +87,12 @@ internal sealed class ExportedDatabase(MvccRoot keys, EtcdMetadata metadata, IEn
 
         writer.EndBucket();
         EtcdSchema.WriteAfterKeys(keys, metadata, sink);
+    }
+
+    private static void Add(BoltWriter writer, KeyVersion record)
+    {
+        record.VerifyValue();
+        KvWire.WriteRecordValue(Reserve(writer, record), record);
     }
 
     private static Span<byte> Reserve(BoltWriter writer, KeyVersion record)

@@ -1,11 +1,10 @@
 using System.Text;
 using Kv.Actors.Model;
-using Kv.Actors.Raft;
 using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.Faults;
 
-/// <summary>Flips bits in a member's memory, so that its data diverges. The other members must detect it.</summary>
+/// <summary>Flips bits in a member's memory, so that its data diverges. It or the other members must detect it.</summary>
 /// <remarks>No client reads the key, as no service could prevent wrong answers before the corruption is detected.</remarks>
 internal sealed class MemoryFaults(SimWorld world, Action<string, int> count)
 {
@@ -33,11 +32,6 @@ internal sealed class MemoryFaults(SimWorld world, Action<string, int> count)
             || !world.HaveWatchersSeen(version.ModRevision))
         {
             return;
-        }
-
-        if (world.Setup.Plan.Faults.HasFlag(FaultKinds.Sizes) && machine.Process.Raft is { Role: Role.Leader })
-        {
-            return;                                            // members that join would get its data, and could outvote the others
         }
 
         count(Name, machine.Number);
