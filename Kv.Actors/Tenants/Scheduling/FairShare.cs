@@ -12,7 +12,10 @@ namespace Kv.Actors.Tenants.Scheduling;
 ///  busy, quiet              40 %    the cluster is idle most of the time, because an entry that has begun delays all behind it
 ///  busy, busy, quiet        20 %
 /// </code>
-/// <para>All members apply every write, so a tenant's share is divided among the members on which it is busy.</para>
+/// <para>
+/// All members apply every write, so a tenant's share is divided among the members on which it is busy. It becomes busy on a member if it uses more than an
+/// equal part for all members on which it is active. Otherwise it could use nearly its whole share on each of them.
+/// </para>
 /// </remarks>
 internal sealed class FairShare
 {
@@ -127,7 +130,7 @@ internal sealed class FairShare
         queue.Debt += cost;
         if (queue.Debt > _burst)
         {
-            var limit = _burst + (_longestPause * ShareOf(queue));
+            var limit = _burst + (_longestPause * ShareOf(queue, now));
             queue.Debt = queue.Debt < limit ? queue.Debt : limit;
             queue.BusyUntil = now.Plus(_memory);
         }
@@ -142,7 +145,7 @@ internal sealed class FairShare
         }
 
         Repay(queue, now);
-        return queue.Debt <= _burst ? TimeSpan.Zero : (queue.Debt - _burst) / ShareOf(queue);
+        return queue.Debt <= _burst ? TimeSpan.Zero : (queue.Debt - _burst) / ShareOf(queue, now);
     }
 
     public void Receive(TenantActivity report, MonotonicTime now) => _peers[report.Member] = (report, now);
@@ -155,6 +158,7 @@ internal sealed class FairShare
         {
             queue.IsActive = now < queue.ActiveUntil || queue.Waiting > 0;
             queue.IsBusy = queue.IsActive && now < queue.BusyUntil;
+            queue.ActivePeers = 0;
             queue.BusyPeers = 0;
         }
 
@@ -176,6 +180,7 @@ internal sealed class FairShare
         foreach (var queue in report.Active.Select(QueueOf))
         {
             queue.IsActive = true;
+            queue.ActivePeers++;
         }
 
         foreach (var queue in report.Busy.Select(QueueOf))
@@ -185,11 +190,12 @@ internal sealed class FairShare
         }
     }
 
-    private double ShareOf(TenantQueue queue)
+    private double ShareOf(TenantQueue queue, MonotonicTime now)
     {
         var rivals = queue.IsBusy ? _busy : _busy + 1;
         var total = _active > rivals ? _busyShare : 1;
-        return total / (rivals * (queue.BusyPeers + 1));
+        var peers = now < queue.BusyUntil ? queue.BusyPeers : queue.ActivePeers;
+        return total / (rivals * (peers + 1));
     }
 
     private bool CanStart(TenantQueue queue, MonotonicTime now) =>
@@ -203,7 +209,7 @@ internal sealed class FairShare
 
     private void Repay(TenantQueue queue, MonotonicTime now)
     {
-        var earned = now.Since(queue.DebtAt) * ShareOf(queue);
+        var earned = now.Since(queue.DebtAt) * ShareOf(queue, now);
         queue.Debt = queue.Debt > earned ? queue.Debt - earned : TimeSpan.Zero;
         queue.DebtAt = now;
     }

@@ -39,6 +39,9 @@ internal sealed class TenantQueue(int id)
     /// <summary>Whether it is busy on any member.</summary>
     public bool IsBusy { get; set; }
 
+    /// <summary>The number of other members on which it is active.</summary>
+    public int ActivePeers { get; set; }
+
     /// <summary>The number of other members on which it is busy.</summary>
     public int BusyPeers { get; set; }
 

@@ -2,13 +2,13 @@ using Kv.Actors.Model;
 using Kv.Actors.Tenants.Scheduling;
 using Kv.Testing;
 using Xunit;
+using static Kv.Actors.Tests.Tenants.Scheduling.ClusterModel;
 
 namespace Kv.Actors.Tests.Tenants.Scheduling;
 
-/// <summary>Runs closed loops of clients against a model of a member that executes one request at a time.</summary>
 public sealed class FairShareTests
 {
-    private static readonly TimeSpan _step = TimeSpan.FromMicroseconds(100), _length = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _step = Step, _length = TimeSpan.FromSeconds(10);
 
     [Fact]
     public void A_tenant_that_is_alone_gets_all_the_time() => Assert.InRange(Run([new Team(1, Clients: 100, Steps: 50)])[0], 0.99, 1);
@@ -33,6 +33,22 @@ public sealed class FairShareTests
 
         Assert.All(shares, static share => Assert.Equal(0.5, share, tolerance: 0.02));
     }
+
+    /// <summary>On a slow machine, each member is charged less than the whole share, although all together take most of the time.</summary>
+    [Theory]
+    [InlineData(3, 2)]
+    [InlineData(3, 4)]
+    [InlineData(3, 8)]
+    [InlineData(5, 2)]
+    [InlineData(5, 8)]
+    public void Tenants_that_are_busy_on_all_members_each_get_more_than_a_third(int members, int slowdown) => Assert.All(TestSeeds.Of(2, 20), seed =>
+    {
+        var steps = new Prng((ulong)seed).NextInt(1, 50);
+        Team[] teams = [new Team(1, Clients: 10, steps), new Team(2, Clients: 1000, steps)];
+        var shares = new ClusterModel(members, teams) { Slowdown = slowdown }.Run();
+
+        Assert.InRange(shares[0] / shares.Sum(), 0.35, 0.65);
+    });
 
     [Theory]
     [InlineData(new[] { 2 }, new int[0], 0.4)]                 // a quiet tenant
@@ -121,57 +137,5 @@ public sealed class FairShareTests
 
     private static MonotonicTime At(int steps) => default(MonotonicTime).Plus(steps * _step);
 
-    /// <summary>Returns the part of the time in which the member has worked for each team. Requests take twice as long as they are estimated.</summary>
-    private static double[] Run(Team[] teams, TenantActivity? peer = null)
-    {
-        var share = new FairShare(0.4, maxWait: TimeSpan.FromHours(1));
-        var (running, worked, done) = (new Queue<Ticket>(), new int[teams.Length], 0);
-        MonotonicTime now = default;
-        teams.SelectMany(static team => Enumerable.Repeat(team, team.Clients)).ToList().ForEach(Send);
-        for (var step = 0; step < _length / _step; step++)
-        {
-            if (step % 2500 == 0)
-            {
-                share.Receive(peer ?? new TenantActivity(2, [], []), now);
-                share.Refresh(self: 1, now);
-            }
-
-            Array.ForEach(teams, StartWaiting);
-            now = now.Plus(_step);
-            if (running.TryPeek(out var first))
-            {
-                Work(teams[first.Queue.Id - 1]);
-            }
-        }
-
-        return Array.ConvertAll(worked, static steps => steps * _step / _length);
-
-        void Send(Team team)
-        {
-            var queue = share.QueueOf(team.Id);
-            share.Arrive(queue, now);
-            queue.Add(new Ticket(queue, team.Steps * _step / 2));
-        }
-
-        void StartWaiting(Team team)
-        {
-            while (share.TakeNext(share.QueueOf(team.Id), now) is { } ticket)
-            {
-                running.Enqueue(ticket);
-            }
-        }
-
-        void Work(Team team)
-        {
-            worked[team.Id - 1]++;
-            if (++done == team.Steps)
-            {
-                done = 0;
-                share.Finish(running.Dequeue(), now);
-                Send(team);
-            }
-        }
-    }
-
-    private sealed record Team(int Id, int Clients, int Steps);
+    private static double[] Run(Team[] teams, TenantActivity? peer = null) => new ClusterModel(members: 1, teams) { Peer = peer }.Run();
 }
