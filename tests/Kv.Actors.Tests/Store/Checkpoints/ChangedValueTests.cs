@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using Kv.Actors.Apply;
 using Kv.Actors.Peers;
-using Kv.Actors.Snapshots;
 using Kv.Actors.State;
 using Kv.Persistence.Bolt;
 using Xunit;
