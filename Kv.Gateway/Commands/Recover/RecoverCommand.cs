@@ -102,7 +102,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
             If you continue, {options.Name} becomes a cluster of one:
             - {others} are removed permanently. A removed member that is started with its old data stops.{Lines("    ", recovery.OtherLabels)}
             - Writes that only they have are lost. Before you continue, run this command on each of them that still has its disk, answer no,
-              and choose the one with the highest revision.
+              and choose the one with the highest revision. Do not choose a member that has started empty: it has a newer lineage, without the old keys.
             - {(recovery.BumpsRevision ? Bumped : NotBumped)}
 
             """).ConfigureAwait(false);
