@@ -4,4 +4,4 @@ namespace Kv.Actors.Model;
 /// <param name="revision">The revision of its put.</param>
 internal sealed class ChangedValueException(long revision) : IOException(
     FormattableString.Invariant($"the value that was put at revision {revision} has changed in memory, so this machine's memory may be faulty. ")
-    + "The member reads the value from disk again at its next start");
+    + "Restart the member: its next start reads the value from disk again");
