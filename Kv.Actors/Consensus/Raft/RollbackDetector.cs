@@ -32,6 +32,12 @@ namespace Kv.Actors.Raft;
 /// <param name="graceTicks">Ticks for which a majority with lost data waits for the other members.</param>
 internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int graceTicks)
 {
+    /// <summary>
+    /// Terms that a majority with lost data skips if members are missing. Those may have entries of terms that the majority has forgotten. Even one uncommitted
+    /// entry of a higher term would win an election, and overwrite what the majority has committed since.
+    /// </summary>
+    private const ulong SkippedTerms = 1_000_000;
+
     private readonly SortedDictionary<ulong, Peer> _peers = [];
     private ImmutableArray<ulong> _incarnations = record.Incarnations;
     private ulong _doubtedMatch;
@@ -304,6 +310,11 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         var term = heard.Select(static peer => peer.Term).Append(core.Term).Max();
         var (lastTerm, lastIndex) = heard.Select(static peer => (peer.LastTerm, peer.LastIndex)).Append((core.Log.LastTerm, core.Log.LastIndex)).Max();
         isLossy = hasMajorityForgotten && lastTerm > 1;        // term 1 has only the entries that create the cluster
+        if (isLossy && heard.Count < voters.Count)
+        {
+            term += SkippedTerms;
+        }
+
         (_lastDoubt, Doubt) = (Doubt, null);
         core.ResumeInDoubt(term, lastTerm, lastIndex);
         _lossyEnd = hasMajorityForgotten ? (core.Term, lastIndex) : default;

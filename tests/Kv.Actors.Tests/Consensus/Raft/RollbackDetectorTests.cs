@@ -231,7 +231,34 @@ public sealed class RollbackDetectorTests
 
         Assert.True(b.Peers.TryEndDoubt(b.Core, out var isLossy));
         Assert.True(isLossy);
-        Assert.True(Votes(b.Core, term: 9, lastIndex: 12));
+        Assert.True(Votes(b.Core, term: b.Core.Term + 1, lastIndex: 12));
+    }
+
+    /// <summary>Regression: the member that was away won an election with one uncommitted entry of a forgotten term, and overwrote new writes.</summary>
+    [Fact]
+    public void A_member_that_was_away_gets_no_vote_for_an_entry_of_a_term_that_the_majority_has_forgotten()
+    {
+        var (b, c) = (Member(2, last: 12, commit: 12, evidence: Doubtful(2)), Member(3, last: 12, commit: 12, evidence: Doubtful(3)));
+        ShakeHands(b, c);
+        foreach (var member in (Node[])[b, c])
+        {
+            Wait(member, Grace);
+            Assert.True(member.Peers.TryEndDoubt(member.Core, out _));
+        }
+
+        Lead(b, c);
+        Assert.Equal(13UL, b.Core.Log.Committed);
+        Assert.False(Votes(c.Core, term: c.Core.Term + 100, lastIndex: 13, lastTerm: 50));
+    }
+
+    [Fact]
+    public void Copies_of_all_members_continue_in_their_term()
+    {
+        var (a, b, c) = (Member(1, evidence: Doubtful(1)), Member(2, evidence: Doubtful(2)), Member(3, evidence: Doubtful(3)));
+        ShakeHands(a, b);
+        ShakeHands(a, c);
+        Assert.True(a.Peers.TryEndDoubt(a.Core, out _));
+        Assert.Equal(3UL, a.Core.Term);
     }
 
     /// <summary>Regression: the second member assumed that the first had lost nothing, and waited for the third, which never came.</summary>
@@ -515,9 +542,9 @@ public sealed class RollbackDetectorTests
         }
     }
 
-    private static bool Votes(RaftCore core, ulong term, ulong lastIndex)
+    private static bool Votes(RaftCore core, ulong term, ulong lastIndex, ulong lastTerm = 3)
     {
-        core.Step(new RaftMessage.VoteRequest(false, lastIndex, 3, true, 0, 0) { From = 2 == core.Id ? 3UL : 2UL, To = core.Id, Term = term });
+        core.Step(new RaftMessage.VoteRequest(false, lastIndex, lastTerm, true, 0, 0) { From = 2 == core.Id ? 3UL : 2UL, To = core.Id, Term = term });
         var ready = core.TakeReady();
         core.Advance(ready);
         return ready.Late.OfType<RaftMessage.VoteReply>().Single().Granted;
