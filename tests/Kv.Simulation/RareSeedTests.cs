@@ -22,6 +22,17 @@ public sealed class RareSeedTests
         AssertPasses(20261425, SimPlan.Cluster with { Faults = FaultKinds.Copies | FaultKinds.Managed | FaultKinds.Memory | FaultKinds.Sizes });
 
     [Fact]
+    public void A_learner_that_is_being_promoted_counts_as_a_voter_when_volumes_are_lost() =>
+        AssertPasses(20261363, SimPlan.Cluster with { Faults = FaultKinds.Copies | FaultKinds.Managed | FaultKinds.Memory | FaultKinds.Sizes });
+
+    [Fact]
+    public void A_member_that_was_away_does_not_overwrite_what_a_rolled_back_majority_has_committed_since()
+    {
+        var faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Stops | FaultKinds.Accidents | FaultKinds.Managed;
+        AssertPasses(20262074, SimPlan.Cluster with { Faults = faults });
+    }
+
+    [Fact]
     public void A_forced_member_continues_although_the_others_have_started_empty() => AssertPasses(20261350, SimPlan.Recovery);
 
     private static void AssertPasses(ulong seed, SimPlan plan) => Assert.Null(Record.Exception(() => SimRun.Run(seed, plan)));

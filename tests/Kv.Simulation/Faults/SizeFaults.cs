@@ -77,12 +77,15 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
 
     /// <summary>
     /// Whether a majority remains without one member, and surplus members can still leave. An unwanted machine does not restart, so its member could
-    /// not leave. An operator who scales down while members are not ready may have to scale up again.
+    /// not leave. An operator who scales down while members are not ready may have to scale up again. A learner that is lost counts as a voter, because
+    /// its promotion may already be in the log.
     /// </summary>
     private bool IsWell(SimMachine? except)
     {
         var serving = world.Machines.Where(machine => machine != except && machine is { IsServing: true, IsPaused: false } && world.IsMember(machine)).ToList();
-        return serving.Count(machine => !machine.Differs && !world.MemberOn(machine)!.IsLearner) * 2 > Voters
+        var isLearnerLost = except is not null && world.MemberOn(except) is { IsLearner: true };
+        var voters = isLearnerLost ? Voters + 1 : Voters;
+        return serving.Count(machine => !machine.Differs && !world.MemberOn(machine)!.IsLearner) * 2 > voters
             && (except is not null || serving.Count == world.Members.Count);
     }
 
