@@ -8,7 +8,7 @@ namespace Kv.Actors.Tests.Tenants.Scheduling;
 
 public sealed class FairShareTests
 {
-    private static readonly TimeSpan _step = Step, _length = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _length = TimeSpan.FromSeconds(10);
 
     [Fact]
     public void A_tenant_that_is_alone_gets_all_the_time() => Assert.InRange(Run([new Team(1, Clients: 100, Steps: 50)])[0], 0.99, 1);
@@ -39,8 +39,10 @@ public sealed class FairShareTests
     [InlineData(3, 2)]
     [InlineData(3, 4)]
     [InlineData(3, 8)]
+    [InlineData(3, 24)]
     [InlineData(5, 2)]
     [InlineData(5, 8)]
+    [InlineData(5, 24)]
     public void Tenants_that_are_busy_on_all_members_each_get_more_than_a_third(int members, int slowdown) => Assert.All(TestSeeds.Of(2, 20), seed =>
     {
         var steps = new Prng((ulong)seed).NextInt(1, 50);
@@ -67,56 +69,56 @@ public sealed class FairShareTests
     public void The_wait_for_an_election_is_not_charged()
     {
         var share = new FairShare(0.4, _length);
-        var ticket = new Ticket(share.QueueOf(1), _step);
+        var ticket = new Ticket(share.QueueOf(1), Step);
         share.TryStart(ticket, default);
         share.Finish(ticket, default(MonotonicTime).Plus(_length));
 
-        Assert.Equal(8 * _step, ticket.Queue.Used);
+        Assert.Equal(32 * Step, ticket.Queue.Used);
     }
 
     [Fact]
     public void Requests_that_end_together_share_their_time_by_weight()
     {
         var share = new FairShare(0.4, _length);
-        var small = new Ticket(share.QueueOf(1), _step);
-        var large = new Ticket(share.QueueOf(2), 3 * _step);
+        var small = new Ticket(share.QueueOf(1), Step);
+        var large = new Ticket(share.QueueOf(2), 3 * Step);
         share.TryStart(small, default);
         share.TryStart(large, default);
         share.Finish(small, At(8));
         share.Finish(large, At(8));
 
-        Assert.Equal(2 * _step, small.Queue.Used);
-        Assert.Equal(6 * _step, large.Queue.Used);
+        Assert.Equal(2 * Step, small.Queue.Used);
+        Assert.Equal(6 * Step, large.Queue.Used);
     }
 
     [Fact]
     public void Short_reads_are_not_charged_for_a_write_that_runs_meanwhile()
     {
         var share = new FairShare(0.4, _length);
-        var write = new Ticket(share.QueueOf(1), 20 * _step);
+        var write = new Ticket(share.QueueOf(1), 20 * Step);
         share.TryStart(write, default);
         for (var step = 10; step < 100; step += 10)
         {
-            var read = new Ticket(share.QueueOf(2), _step);
+            var read = new Ticket(share.QueueOf(2), Step);
             share.TryStart(read, At(step));
             share.Finish(read, At(step + 1));
         }
 
         share.Finish(write, At(100));
 
-        Assert.Equal(9 * _step, share.QueueOf(2).Used);
-        Assert.InRange(write.Queue.Used, 85 * _step, 91 * _step);      // it shares its round with the last read
+        Assert.Equal(9 * Step, share.QueueOf(2).Used);
+        Assert.InRange(write.Queue.Used, 85 * Step, 91 * Step);      // it shares its round with the last read
     }
 
     [Fact]
     public void A_request_costs_at_least_its_measured_time()
     {
         var share = new FairShare(0.4, _length);
-        var ticket = new Ticket(share.QueueOf(1), _step) { Measured = 50 * _step };
+        var ticket = new Ticket(share.QueueOf(1), Step) { Measured = 50 * Step };
         share.TryStart(ticket, default);
         share.Finish(ticket, At(60));
 
-        Assert.Equal(50 * _step, ticket.Queue.Used);
+        Assert.Equal(50 * Step, ticket.Queue.Used);
     }
 
     [Fact]
@@ -124,7 +126,7 @@ public sealed class FairShareTests
     {
         var share = new FairShare(0.4, _length);
         var queue = share.QueueOf(1);
-        var small = new Ticket(queue, _step);
+        var small = new Ticket(queue, Step);
         queue.Add(new Ticket(queue, _length) { Aborted = new CancellationToken(canceled: true) });
         queue.Add(new Ticket(queue, _length));
         queue.Add(small);
@@ -132,10 +134,10 @@ public sealed class FairShareTests
         Assert.Same(small, share.TakeNext(queue, default));
         Assert.Equal(KvError.Canceled, share.TakeNext(queue, default)!.Error);
         Assert.Equal(KvError.RequestTooManyRequests, share.TakeNext(queue, default(MonotonicTime).Plus(2 * _length))!.Error);
-        Assert.Equal(_step, queue.Running);
+        Assert.Equal(Step, queue.Running);
     }
 
-    private static MonotonicTime At(int steps) => default(MonotonicTime).Plus(steps * _step);
+    private static MonotonicTime At(int steps) => default(MonotonicTime).Plus(steps * Step);
 
     private static double[] Run(Team[] teams, TenantActivity? peer = null) => new ClusterModel(members: 1, teams) { Peer = peer }.Run();
 }
