@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Snapshots;
 
-/// <summary>A value that has changed in memory reaches no file, from which it could spread to other members.</summary>
+/// <summary>A value that has changed in the store's memory reaches no checkpoint or snapshot, from which it could spread to other members.</summary>
 public sealed class ChangedValueTests
 {
     private const string Message = "the value that was put at revision 2 has changed in memory";
