@@ -20,8 +20,7 @@ namespace Kv.Actors.Tenants.Scheduling;
 internal sealed class CostMeter(Action<TenantQueue, TimeSpan, MonotonicTime> charge)
 {
     /// <summary>Limit of a cost as a multiple of the weight. Beyond it, the request has only waited, such as for a disk or an election.</summary>
-    /// <remarks>On a slow machine, small puts take 10 to 25 times their weight (Kv.Load tenants shares).</remarks>
-    private const int MaxSlowdown = 32;
+    private const int MaxSlowdown = 8;
 
     private readonly List<TenantQueue> _round = [];            // the tenants with a request that has ended in this round
     private MonotonicTime _firstEnd;

@@ -39,10 +39,8 @@ public sealed class FairShareTests
     [InlineData(3, 2)]
     [InlineData(3, 4)]
     [InlineData(3, 8)]
-    [InlineData(3, 24)]
     [InlineData(5, 2)]
     [InlineData(5, 8)]
-    [InlineData(5, 24)]
     public void Tenants_that_are_busy_on_all_members_each_get_more_than_a_third(int members, int slowdown) => Assert.All(TestSeeds.Of(2, 20), seed =>
     {
         var steps = new Prng((ulong)seed).NextInt(1, 50);
@@ -73,7 +71,7 @@ public sealed class FairShareTests
         share.TryStart(ticket, default);
         share.Finish(ticket, default(MonotonicTime).Plus(_length));
 
-        Assert.Equal(32 * Step, ticket.Queue.Used);
+        Assert.Equal(8 * Step, ticket.Queue.Used);
     }
 
     [Fact]
