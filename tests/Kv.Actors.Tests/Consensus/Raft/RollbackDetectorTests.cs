@@ -270,7 +270,7 @@ public sealed class RollbackDetectorTests
         Wait(b, Grace);
         Assert.True(b.Peers.TryEndDoubt(b.Core, out _));
         b.Core.Advance(b.Core.TakeReady());
-        Assert.Equal(3UL, b.Peers.Record(b.Core).LossyTerm);
+        Assert.Equal(1_000_003UL, b.Peers.Record(b.Core).LossyTerm);
 
         var again = Member(2, last: 12, commit: 12, evidence: IncarnationRecord.Next(b.Peers.Record(b.Core), new Incarnation(1000), 0, isFirst: false));
         ShakeHands(again, c);
