@@ -22,6 +22,7 @@ public sealed class Http2PipelineRequestTests : IHttp2Application, IAsyncDisposa
     private readonly FakeTimeProvider _clock = new();
     private readonly ResponseMemory _memory = new(static () => MemoryBytes);
     private readonly ConcurrentQueue<string> _served = new();
+    private readonly ConcurrentQueue<int> _servingThreads = new();
     private readonly Task _running;
 
     public Http2PipelineRequestTests()
@@ -66,7 +67,11 @@ public sealed class Http2PipelineRequestTests : IHttp2Application, IAsyncDisposa
             }
         }
 
-        Assert.InRange(begun, MemoryBytes / PageBytes, (MemoryBytes / PageBytes) + Environment.ProcessorCount + 8);
+        // When one thread's page fills the memory, each other thread may have passed the check with one more.
+        const int PagesThatFit = MemoryBytes / PageBytes;
+        var otherThreads = _servingThreads.Distinct().Count() - 1;
+        Assert.InRange(begun, PagesThatFit, PagesThatFit + otherThreads);
+        Assert.NotEqual(0, refused);
         Assert.Equal(begun, _served.Count);
         await Eventually.ReturnsAsync(() => Task.FromResult(_memory.Held), held => held == (long)begun * (PageBytes + ResponseMemory.StreamBytes));
     }
@@ -84,6 +89,7 @@ public sealed class Http2PipelineRequestTests : IHttp2Application, IAsyncDisposa
     private Task ServeAsync(HttpContext http)
     {
         _served.Enqueue(http.Request.Path.Value!);
+        _servingThreads.Enqueue(Environment.CurrentManagedThreadId);
         return TextResponses.Write(http, 200, TextResponses.Text, new string('a', PageBytes));
     }
 
