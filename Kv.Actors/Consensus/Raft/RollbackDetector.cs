@@ -36,7 +36,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     /// Terms that a majority with lost data skips if members are missing. Those may have entries of terms that the majority has forgotten. Even one uncommitted
     /// entry of a higher term would win an election, and overwrite what the majority has committed since.
     /// </summary>
-    private const ulong SkippedTerms = 1_000_000;
+    public const ulong SkippedTerms = 1_000_000;
 
     private readonly SortedDictionary<ulong, Peer> _peers = [];
     private ImmutableArray<ulong> _incarnations = record.Incarnations;
@@ -297,12 +297,13 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
 
         var voters = all.Where(voter => voter != id).ToList();
         var heard = voters.Select(AnswerOf).OfType<RaftMessage.Handshake>().ToList();
+        var isVoterMissing = heard.Count < voters.Count;
         var majority = (all.Length / 2) + 1;
         var forgetful = heard.Count(static peer => peer.InDoubt);
         var hasMajorityForgotten = voters.Count > 0 && forgetful + 1 >= majority;
         // At a first start, this member has lost nothing. Only the missing members may have data, so a shorter wait is enough.
         var isGraceOver = IncarnationRecord.IsFirstStart(Doubt) ? !NeedsAllInitialMembers && _ticksInDoubt >= graceTicks / 2 : _ticksInDoubt >= graceTicks;
-        if (heard.Count < voters.Count && heard.Count - forgetful < majority && !(hasMajorityForgotten && isGraceOver))
+        if (isVoterMissing && heard.Count - forgetful < majority && !(hasMajorityForgotten && isGraceOver))
         {
             return false;
         }
@@ -310,7 +311,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         var term = heard.Select(static peer => peer.Term).Append(core.Term).Max();
         var (lastTerm, lastIndex) = heard.Select(static peer => (peer.LastTerm, peer.LastIndex)).Append((core.Log.LastTerm, core.Log.LastIndex)).Max();
         isLossy = hasMajorityForgotten && lastTerm > 1;        // term 1 has only the entries that create the cluster
-        if (isLossy && heard.Count < voters.Count)
+        if (isLossy && isVoterMissing)
         {
             term += SkippedTerms;
         }

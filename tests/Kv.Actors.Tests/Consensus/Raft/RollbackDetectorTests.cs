@@ -254,7 +254,9 @@ public sealed class RollbackDetectorTests
     [Fact]
     public void Copies_of_all_members_continue_in_their_term()
     {
-        var (a, b, c) = (Member(1, evidence: Doubtful(1)), Member(2, evidence: Doubtful(2)), Member(3, evidence: Doubtful(3)));
+        var a = Member(1, evidence: Doubtful(1));
+        var b = Member(2, evidence: Doubtful(2));
+        var c = Member(3, evidence: Doubtful(3));
         ShakeHands(a, b);
         ShakeHands(a, c);
         Assert.True(a.Peers.TryEndDoubt(a.Core, out _));
@@ -270,7 +272,7 @@ public sealed class RollbackDetectorTests
         Wait(b, Grace);
         Assert.True(b.Peers.TryEndDoubt(b.Core, out _));
         b.Core.Advance(b.Core.TakeReady());
-        Assert.Equal(1_000_003UL, b.Peers.Record(b.Core).LossyTerm);
+        Assert.Equal(3 + RollbackDetector.SkippedTerms, b.Peers.Record(b.Core).LossyTerm);
 
         var again = Member(2, last: 12, commit: 12, evidence: IncarnationRecord.Next(b.Peers.Record(b.Core), new Incarnation(1000), 0, isFirst: false));
         ShakeHands(again, c);
