@@ -44,6 +44,11 @@ internal sealed partial class PeersActor
         }
 
         var isPending = tag.Id == 0 && tag.Basis != LineageTag.ReleasedBasis;
+        if (isPending && tag.Basis != LineageTag.EmptyBasis && !KnowsMembers)
+        {
+            return false;                                      // it may have served already; if not, its next message is accepted
+        }
+
         return !isPending || !HasBegunAgain(tag, message.From, PublishedMembers(), _members.WasRemoved(message.From));
     }
 

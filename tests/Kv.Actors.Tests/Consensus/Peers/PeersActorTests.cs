@@ -186,6 +186,27 @@ public sealed class PeersActorTests : PatientTestKit
         Assert.Equal((6UL, 3), (answer.Number, answer.Members.Length));
     }
 
+    /// <summary>Until then it cannot tell a late member of its own restore from one that has served and has restored the same backup again.</summary>
+    [Fact]
+    public async Task A_member_of_a_pending_restore_is_answered_once_the_log_has_been_replayed()
+    {
+        const ulong Backup = 0x4b;
+        _status.Lineage = new Lineage(0x9e, LineageOrigin.Restore, Backup);
+        _status.PublishCommit(8);
+        var node = new Recorder(Sys, Props.Create(() => new PeersActor(_setup, member => new RecordedConnection(Wire(member.PeerUrls[0]).Ref))));
+        node.Child.Tell(Members(1, 2), _raft.Ref);
+        var ping = new PeerMessage.Ping(default, ["http://m2:1"]) { Cluster = new ClusterId(9), From = _two, To = _self };
+        var pending = new LineageTag(0, Backup);
+
+        node.Child.Tell(ping with { SentAt = new MonotonicTime(5), Lineage = pending });
+        node.Child.Tell(ping with { SentAt = new MonotonicTime(6), Lineage = _status.Lineage.Tag });
+        Assert.Equal(new MonotonicTime(6), (await Wire("http://m2:1").NextAsync<PeerMessage.Pong>()).SentAt);
+
+        _status.PublishApplied(8);
+        node.Child.Tell(ping with { SentAt = new MonotonicTime(7), Lineage = pending });
+        Assert.Equal(new MonotonicTime(7), (await Wire("http://m2:1").NextAsync<PeerMessage.Pong>()).SentAt);
+    }
+
     [Fact]
     public async Task A_call_goes_to_the_current_leader_is_repeated_at_the_next_and_returns()
     {
