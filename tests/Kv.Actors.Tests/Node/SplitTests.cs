@@ -81,6 +81,7 @@ public sealed class SplitTests
         await Task.WhenAll(_names.Select(name => cluster.StartAsync(name, _names)));
         var seen = await cluster.PutAsync("a", "k", "first restore");
         await cluster.ConvergedAsync();
+        await cluster["c"].CheckpointAsync(CancellationToken.None);        // the commit index in its log may be from before a and b served
         await cluster.StopAllAsync();
 
         foreach (var name in (string[])["a", "b"])
