@@ -20,36 +20,17 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
     /// <summary>A node that keeps no applied entries, so that only watches hold memory.</summary>
     public sealed class Host() : NodeHost("kv.raft.catch-up-entries = 1");
 
+    /// <remarks>
+    /// The heap is that of the whole process, and a collection also frees pooled buffers and data of earlier tests. That adds to one measurement,
+    /// whereas what a watch holds is part of each, so the smallest counts.
+    /// </remarks>
     [Fact]
     public async Task An_unread_watch_holds_little_memory_and_blocks_no_other_client()
     {
-        const int Writes = 200;
-        var value = new byte[256 * 1024];
-        var stalled = new WatchCall(node, node.Connect());
-        await stalled.CreateAsync(new WatchCreateRequest { Key = B("stalled"), PrevKv = true });
-        using var healthy = new WatchCall(node, node.Connect());
-        await healthy.CreateAsync(new WatchCreateRequest { Key = B("stalled") });
-        var before = GC.GetTotalMemory(forceFullCollection: true);
-        var last = 0L;
-        for (var i = 0; i < Writes; i++)
-        {
-            value[0] = (byte)i;
-            last = (await node.Kv.PutAsync(new PutRequest { Key = B("stalled"), Value = ByteString.CopyFrom(value) })).Header.Revision;
-            var seen = await healthy.NextAsync();
-            Assert.Equal((last, (byte)i), (seen.Header.Revision, seen.Events.Single().Kv.Value[0]));
-        }
+        long[] held = [await MeasureUnreadWatchAsync(), await MeasureUnreadWatchAsync(), await MeasureUnreadWatchAsync()];
 
-        await node.Kv.CompactAsync(new CompactionRequest { Revision = last, Physical = true });
-
-        // The compaction's hash or a checkpoint may keep the removed values for a while. The watch must not keep them.
-        var written = Writes * value.Length;
-        var held = await Eventually.ReturnsAsync(
-            static () => Task.FromResult(GC.GetTotalMemory(forceFullCollection: true)), bytes => bytes - before < written / 2);
-        stalled.Dispose();
-        await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 1);
-        var released = held - GC.GetTotalMemory(forceFullCollection: true);
         // 50 MiB of events were written. The server may hold one MiB of events, one batch being written, and the connection's buffers.
-        Assert.True(released < 8 * 1024 * 1024, $"a watch that nobody reads held {released} bytes");
+        Assert.True(held.Min() < 8 * 1024 * 1024, $"bytes held by each watch that nobody reads: {string.Join(", ", held)}");
     }
 
     [Fact]
@@ -138,5 +119,35 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
             throw new OperationCanceledException("the flood ended between two requests");
         });
         Assert.True(grown < 32 * 1024 * 1024, $"a client that asks and does not read made the process grow by {grown} bytes");
+    }
+
+    /// <summary>Writes beside a watch that is read and one that is not. Returns the bytes that closing the unread watch frees.</summary>
+    private async Task<long> MeasureUnreadWatchAsync()
+    {
+        const int Writes = 200;
+        var value = new byte[256 * 1024];
+        var stalled = new WatchCall(node, node.Connect());
+        await stalled.CreateAsync(new WatchCreateRequest { Key = B("stalled"), PrevKv = true });
+        using var healthy = new WatchCall(node, node.Connect());
+        await healthy.CreateAsync(new WatchCreateRequest { Key = B("stalled") });
+        var before = GC.GetTotalMemory(forceFullCollection: true);
+        var last = 0L;
+        for (var i = 0; i < Writes; i++)
+        {
+            value[0] = (byte)i;
+            last = (await node.Kv.PutAsync(new PutRequest { Key = B("stalled"), Value = ByteString.CopyFrom(value) })).Header.Revision;
+            var seen = await healthy.NextAsync();
+            Assert.Equal((last, (byte)i), (seen.Header.Revision, seen.Events.Single().Kv.Value[0]));
+        }
+
+        await node.Kv.CompactAsync(new CompactionRequest { Revision = last, Physical = true });
+
+        // The compaction's hash or a checkpoint may keep the removed values for a while. The watch must not keep them.
+        var written = Writes * value.Length;
+        var held = await Eventually.ReturnsAsync(
+            static () => Task.FromResult(GC.GetTotalMemory(forceFullCollection: true)), bytes => bytes - before < written / 2);
+        stalled.Dispose();
+        await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 1);
+        return held - GC.GetTotalMemory(forceFullCollection: true);
     }
 }
