@@ -11,15 +11,24 @@ internal sealed partial class RaftActor
     private readonly CheckpointTracker _checkpoints = new();
     private readonly CheckpointScheduler _schedule;
     private bool _savesManifest;
+    private ulong _requestedIndex;                             // the applied index when a checkpoint was last requested
     private IMeasuredCheckpoint? _saving;                      // only while it is written, because it keeps its state and the files of its values alive
     private StoreRoot? _root;                                  // the newest state that the store has published; null until it has published one of this log
+
+    /// <summary>The checkpoint must have all that the caller has seen. The store publishes a state first, so its report may still be on the way.</summary>
+    private void RequestCheckpoint(RaftCommand.Checkpoint request)
+    {
+        _requestedIndex = _setup.Member.PublishedState.Current.AppliedIndex;
+        _schedule.Ask(request.Done);
+        SaveDueCheckpoint();
+    }
 
     private void SaveDueCheckpoint()
     {
         // Save only between writes, so that the checkpoint's sequence number covers exactly what is durable. Do not save a state that
         // a leader's snapshot is about to replace, or one that is ahead of the log: the next write ends that.
         if (_writing || _schedule.Phase != CheckpointPhase.Due || _root is null || _root.AppliedIndex < _core.Log.BaseIndex
-            || _root.AppliedIndex > _core.Log.Stable)
+            || _root.AppliedIndex < _requestedIndex || _root.AppliedIndex > _core.Log.Stable)
         {
             return;
         }

@@ -97,11 +97,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             SendHandshakes();
         });
         Command<IncarnationsSaved>(Saved);
-        Command<RaftCommand.Checkpoint>(due =>
-        {
-            _schedule.Ask(due.Done);
-            SaveDueCheckpoint();
-        });
+        Command<RaftCommand.Checkpoint>(RequestCheckpoint);
         Command<RaftCommand.Sweep>(_ => Sweep());
         Command<SaveSnapshotSuccess>(saved => CheckpointSaved(saved.Metadata));
         Command<SaveSnapshotFailure>(failed => CheckpointFailed(failed.Cause));

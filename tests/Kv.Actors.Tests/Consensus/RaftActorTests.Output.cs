@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Persistence;
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
@@ -57,6 +58,33 @@ public sealed partial class RaftActorTests
                 To = Self,
                 Term = 2,
             });
+    }
+
+    /// <summary>The store publishes a state before it reports it to Raft. A backup's base could otherwise have the lineage from before a restore.</summary>
+    [Fact]
+    public async Task A_requested_checkpoint_waits_for_the_state_that_its_caller_has_seen()
+    {
+        await StartAsync(voters: 3);
+        await FollowTwoAsync();
+        Receive(new RaftMessage.Append(3, 1, new LogSlice(new Entry(2, 4, EntryType.Normal, default)), 4) { From = 2, To = Self, Term = 2 });
+        await _two.NextAsync<RaftMessage.AppendAccepted>(static accepted => accepted.Index == 4);
+        _published.Publish(_published.Current with { AppliedIndex = 4 });
+
+        var saved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _raft.Tell(new RaftCommand.Checkpoint(saved));
+        await SettledAsync();
+        Assert.Null(await LoadCheckpointAsync());
+
+        Applied(4, term: 2);
+        await saved.Task.WaitAsync(Patience);
+        Assert.NotNull(await LoadCheckpointAsync());
+
+        async Task<SelectedSnapshot?> LoadCheckpointAsync()
+        {
+            var store = Akka.Persistence.Persistence.Instance.Apply(Sys).SnapshotStoreFor("");
+            var loaded = await store.Ask<LoadSnapshotResult>(new LoadSnapshot(RaftActor.Id, SnapshotSelectionCriteria.Latest, long.MaxValue), Patience);
+            return loaded.Snapshot;
+        }
     }
 
     [Fact]

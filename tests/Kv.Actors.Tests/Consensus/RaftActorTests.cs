@@ -26,6 +26,7 @@ public sealed partial class RaftActorTests : PatientTestKit
 
     private readonly ProposalTable _waiting = new(new NodeId(Self), 0, 1000);
     private readonly NodeStatus _status = new(new NodeId(Self), new ClusterId(9));
+    private readonly PublishedState _published = new(new StateMachine(new NodeId(Self), 0).Root);
     private readonly PeerConnectivity _connected = new();
     private readonly FakeTimeProvider _clock = new();
     private readonly GatedJournal.Gate _journal;
@@ -437,8 +438,7 @@ public sealed partial class RaftActorTests : PatientTestKit
     {
         var members = Enumerable.Range(1, voters).Select(static id =>
             new ClusterMember(new NodeId((ulong)id), $"m{id}", [$"http://127.0.0.1:{id}"], [], IsLearner: false));
-        var member = new MemberState(
-            _status, new PublishedState(new StateMachine(new NodeId(Self), 0).Root), _waiting, _connected, new ReceivedSnapshots(new SimDisk(1), "/snap"));
+        var member = new MemberState(_status, _published, _waiting, _connected, new ReceivedSnapshots(new SimDisk(1), "/snap"));
         var limits = new RaftLimits
         {
             TickInterval = _tick,
