@@ -267,6 +267,11 @@ public static partial class Log
         "turning clients away: too many connections (kv.limits.max-connections)",
         [("remote-addr", remote), ("limit", limit), ("turned-away-since-last-line", count)]);
 
+    /// <summary>Warns that TCP connections to the DNS port are refused at their limit.</summary>
+    internal static void TooManyDnsConnections(this ILogger log, string remote, long limit, long count) => Write(log, LogLevel.Warning, 88,
+        "turning clients away: too many DNS connections",
+        [("remote-addr", remote), ("limit", limit), ("turned-away-since-last-line", count)]);
+
     /// <summary>Warns that a client is disconnected to free its memory.</summary>
     internal static void ClientEvicted(this ILogger log, string remote, long count) => Write(log, LogLevel.Warning, 87,
         "disconnecting a client: unread responses and large requests have used up their memory (kv.limits.response-bytes)",

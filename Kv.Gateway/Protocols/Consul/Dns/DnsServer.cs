@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
+using Kv.Actors.Model;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;
 
@@ -22,7 +23,8 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
     private static readonly TimeSpan _idle = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly SemaphoreSlim _connections = new(MaxConnections);
+    private readonly ClientCounts<IPAddress> _connections = new(new SharedLimit(MaxConnections));
+    private readonly LogRateLimiter _refusals = new(clock, burst: 1, TimeSpan.FromMinutes(1));
     private Socket? _udp, _tcp;
     private Task _serving = Task.CompletedTask;
 
@@ -157,8 +159,7 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
         {
             try
             {
-                await _connections.WaitAsync(_stopping.Token).ConfigureAwait(false);
-                _ = ServeAsync(await socket.AcceptAsync(_stopping.Token).ConfigureAwait(false));
+                Admit(await socket.AcceptAsync(_stopping.Token).ConfigureAwait(false));
             }
             catch (OperationCanceledException)
             {
@@ -170,7 +171,6 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
             }
             catch (SocketException failed)
             {
-                _connections.Release();
                 log.DnsPacketFailed(failed.Message);
                 // For example, out of file handles.
                 await Task.Delay(TimeSpan.FromMilliseconds(100), clock, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -178,8 +178,25 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
         }
     }
 
+    /// <summary>Serves a connection, or closes it at once if its address has too many, so that no other client waits behind it.</summary>
+    private void Admit(Socket client)
+    {
+        var remote = (IPEndPoint)client.RemoteEndPoint!;
+        if (_connections.TryTake(remote.Address))
+        {
+            _ = ServeAsync(client, remote.Address);
+            return;
+        }
+
+        client.Dispose();
+        if (_refusals.TryTake(out var unlogged))
+        {
+            log.TooManyDnsConnections($"{remote}", MaxConnections, unlogged + 1);
+        }
+    }
+
     /// <summary>Answers the length-prefixed queries of a TCP connection in order.</summary>
-    private async Task ServeAsync(Socket client)
+    private async Task ServeAsync(Socket client, IPAddress remote)
     {
         using var connection = client;
         var (packet, answer) = (Array.Empty<byte>(), Array.Empty<byte>());
@@ -228,7 +245,7 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
         }
         finally
         {
-            _connections.Release();
+            _connections.Release(remote);
         }
     }
 

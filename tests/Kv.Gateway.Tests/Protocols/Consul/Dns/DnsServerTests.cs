@@ -4,8 +4,10 @@ using DnsClient;
 using DnsClient.Protocol;
 using Kv.Gateway.Consul.Dns;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Consul.Dns;
@@ -169,6 +171,54 @@ public sealed class DnsServerTests : IAsyncLifetime
         finally
         {
             others.ForEach(static other => other.Dispose());
+        }
+    }
+
+    /// <summary>The server's clock stands still, so no connection ends at its idle timeout.</summary>
+    [Fact]
+    public async Task A_client_that_leaks_connections_is_refused_and_another_is_served()
+    {
+        var responder = new DnsResponder(new FixedNames(), "consul", "dc1", isForwarding: false, TimeProvider.System);
+        await using var server = new DnsServer(_any, responder, forwarder: null, new FakeTimeProvider(), NullLogger.Instance);
+        server.Start();
+        var leaked = Enumerable.Range(0, 400).Select(static _ => new TcpClient(new IPEndPoint(IPAddress.Parse("127.0.0.2"), 0))).ToList();
+        try
+        {
+            var answered = 0;
+            foreach (var connection in leaked)
+            {
+                answered += await IsAnsweredAsync(connection, server) ? 1 : 0;
+            }
+
+            Assert.Equal(192, answered);
+            using var other = new TcpClient(_any);
+            Assert.True(await IsAnsweredAsync(other, server));
+        }
+        finally
+        {
+            leaked.ForEach(static connection => connection.Dispose());
+        }
+
+        await Eventually.HoldsAsync(async () =>
+        {
+            using var again = new TcpClient(new IPEndPoint(IPAddress.Parse("127.0.0.2"), 0));
+            return await IsAnsweredAsync(again, server);
+        });
+    }
+
+    /// <summary>Connects and sends a query. Returns false if the server closes the connection instead of answering.</summary>
+    private static async Task<bool> IsAnsweredAsync(TcpClient connection, DnsServer server)
+    {
+        byte[] query = [7, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, .. DnsWriter.Encode("web.service.consul")!, 0, 1, 0, 1];
+        try
+        {
+            await connection.ConnectAsync(server.Address);
+            await connection.Client.SendAsync((byte[])[0, (byte)query.Length, .. query]);
+            return await connection.Client.ReceiveAsync(new byte[1]).WaitAsync(ServiceHost.Patience) > 0;
+        }
+        catch (SocketException closed) when (closed.SocketErrorCode is SocketError.ConnectionReset or SocketError.Shutdown)
+        {
+            return false;
         }
     }
 
