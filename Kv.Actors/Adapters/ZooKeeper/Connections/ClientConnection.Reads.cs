@@ -7,40 +7,17 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 /// <content>The requests that this member answers from its own state.</content>
 internal sealed partial class ClientConnection
 {
-    /// <summary>The time for which a large read waits for memory. Clients that do not read are disconnected sooner.</summary>
-    private static readonly TimeSpan _memoryTimeout = TimeSpan.FromSeconds(5);
-
-    /// <summary>Answers a read while the member's memory for clients is used up. A large reply is not built until there is room.</summary>
-    private async Task AnswerWhenRoomAsync(ClientRequest request)
+    /// <summary>Answers a read: at once, or in its turn if there are tenants.</summary>
+    private ValueTask AnswerAsync(ClientRequest request)
     {
-        await SendAsync().ConfigureAwait(false);
-        var (bytes, since) = (EstimateReplyBytes(request), _services.Now);
-        while (bytes > ShareBytes && _socket.IsMemoryShort && !IsClosed)
+        var mayWait = request.Type is not (OpCode.Ping or OpCode.SetWatches or OpCode.SetWatches2);
+        if (mayWait && !_services.Store.LocalState.Tenants.IsEmpty)
         {
-            await _services.Store.PauseAsync(_retryPause).ConfigureAwait(false);
-            if (_services.Now.Since(since) > _memoryTimeout)
-            {
-                Drop($"there is no memory for a reply of about {bytes} bytes (kv.limits.response-bytes)");
-            }
+            return AnswerInTurnAsync(request);
         }
 
-        if (!IsClosed)
-        {
-            Answer(request);
-        }
-    }
-
-    private long EstimateReplyBytes(ClientRequest request)
-    {
-        try
-        {
-            var body = request.Body;
-            return new ReadRequests(new TreeView(_services.Store.LocalState), Identities, _output).EstimateBytes(NodeRead.ReadAll(request.Type, ref body));
-        }
-        catch (InvalidDataException)
-        {
-            return 0;                                          // the reply is an error
-        }
+        Answer(request);
+        return ValueTask.CompletedTask;
     }
 
     /// <summary>Answers getEphemerals. The keys of a lease may be ahead of the dispatcher, which must first notify of their deletions.</summary>

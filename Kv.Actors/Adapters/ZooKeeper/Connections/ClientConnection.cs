@@ -221,13 +221,10 @@ internal sealed partial class ClientConnection : IWatcher
                 return AuthenticateAsync(request);
             case var type when type == OpCode.Error || !Enum.IsDefined(type):
                 return Refuse(request, ZooError.Unimplemented, zxid: -1);
-            case var _ when _socket.IsMemoryShort:
+            case var _ when _socket.IsMemoryShort || MayBeLargeList(request):
                 return new ValueTask(AnswerWhenRoomAsync(request));
-            case not (OpCode.Ping or OpCode.SetWatches or OpCode.SetWatches2) when !_services.Store.LocalState.Tenants.IsEmpty:
-                return AnswerInTurnAsync(request);
             default:
-                Answer(request);
-                return ValueTask.CompletedTask;
+                return AnswerAsync(request);
         }
     }
 

@@ -47,6 +47,9 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
 
     private const int ChildBytes = 16;
 
+    /// <summary>Enough for the header and the stat of one result.</summary>
+    private const int ResultBytes = 96;
+
     /// <summary>Estimates the size of the ACLs, data and children's names that reads go through, without decoding them.</summary>
     public long EstimateBytes(ReadOnlySpan<NodeRead> reads)
     {
@@ -59,6 +62,28 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
                 {
                     OpCode.GetData => node.DataLength,
                     OpCode.GetChildren or OpCode.GetChildren2 => (long)node.Children * ChildBytes,
+                    _ => 0,
+                };
+            }
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Returns about the size of a reply, or any number above <see cref="MaxReplyBytes"/> if it is too large. O(children).</summary>
+    public long MeasureBytes(ReadOnlySpan<NodeRead> reads)
+    {
+        var bytes = 0L;
+        foreach (var read in reads)
+        {
+            bytes += ResultBytes;
+            if (bytes <= MaxReplyBytes && Find(read, out var node) == ZooError.None)
+            {
+                bytes += read.Type switch
+                {
+                    OpCode.GetData => node!.DataLength,
+                    OpCode.GetChildren or OpCode.GetChildren2 => Tree.ChildNames(read.Path).Sum(static name => (long)sizeof(int) + name.Length),
+                    OpCode.GetAcl => node!.Acl.Encoded.Length,
                     _ => 0,
                 };
             }

@@ -108,6 +108,13 @@ internal sealed class JuteWriter(int capacity = 256)
         return _buffer.AsSpan(Length - length, length);
     }
 
+    /// <summary>Enlarges the buffer for further bytes in one step. Growing by doubling can take three times their memory.</summary>
+    public void EnsureRoom(int length)
+    {
+        Reserve(length);
+        Length -= length;
+    }
+
     /// <summary>Discards the bytes from a position on.</summary>
     public void Truncate(int length) => Length = length;
 
