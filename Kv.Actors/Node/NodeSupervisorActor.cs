@@ -103,7 +103,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         }
 
         _log.Error(failure, "a part of the node failed, the node stops: {0}", failure.Message);
-        _setup.Ended.TrySetResult(NodeExitReason.PartFailed(Sender.Path.Name, failure.Message));
+        _setup.Ended.TrySetResult(NodeExitReason.PartFailed(Sender.Path.Name, failure));
         return Directive.Stop;
     });
 

@@ -67,6 +67,18 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
     /// <summary>A part of the node has failed.</summary>
     public static NodeExitReason PartFailed(string part, string reason) => new($"a part of the node failed ({part}): {reason}");
 
+    /// <summary>A part of the node has thrown an exception. For a lack of memory, the reason names the limit and the remedy.</summary>
+    internal static NodeExitReason PartFailed(string part, Exception failure)
+    {
+        if (failure.GetBaseException() is not OutOfMemoryException)
+        {
+            return PartFailed(part, failure.Message);
+        }
+
+        var remedy = $"The heap limit is {MemoryBudget.OfProcess.HeapBytes >> 20} MiB: give this member more memory, at least as much as the other members";
+        return PartFailed(part, $"{failure.Message} {remedy}");
+    }
+
     /// <summary>A part of the node has stopped unexpectedly.</summary>
     public static NodeExitReason PartEnded(string part) => new($"The node stopped because a part of it ended: {part}.");
 }
