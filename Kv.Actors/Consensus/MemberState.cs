@@ -34,6 +34,9 @@ internal sealed record MemberState(
     /// </summary>
     public bool HasGivenUp { get => _hasGivenUp; set => _hasGivenUp = value; }
 
+    /// <summary>The earlier states that clients' snapshots keep in memory.</summary>
+    public RetainedStates Retained { get; } = new();
+
     /// <summary>Watchers and extensions that follow the changes on this member.</summary>
     public ChangeAudience Audience { get; } = new();
 

@@ -58,7 +58,7 @@ public sealed partial class KvNode : IAsyncDisposable
         var disk = StorageExtension.For(system).Disk;
         (_setup, _directory, _ownsSystem) = (setup, directory, plan.OwnsSystem);
         _parts = RunningCore.Create(system, setup, actors, topLevel, _stopping.Token);
-        _snapshots = new ClientSnapshots(setup.Shared.Executor, setup.Shared.Clock);
+        _snapshots = new ClientSnapshots(setup.Member.Retained, setup.Shared.Executor, setup.Shared.Clock);
         Takeover = new TakeoverReplicator(setup, disk, directory.SnapPath);
         Backup = new BackupFeature(_parts);
         ContinuousBackup = new ContinuousBackupFeature(_parts, _stopping.Token);
@@ -340,7 +340,9 @@ public sealed partial class KvNode : IAsyncDisposable
     public Task<T> HashAsync<T>(Func<T> hash, CancellationToken cancel) => _integrity.Hashes.RunAsync(hash, cancel);
 
     /// <summary>Opens a state as a bbolt file, which is produced while it is read. Calls wait while too many snapshots are being opened.</summary>
-    /// <remarks>A read throws an <see cref="IOException"/> if a value is damaged, or if the stream was not read for five minutes.</remarks>
+    /// <remarks>
+    /// A read throws an <see cref="IOException"/> if a value is damaged, if the stream was not read for five minutes, or if the member needs its memory.
+    /// </remarks>
     /// <param name="cancel">Ends the wait.</param>
     /// <param name="root">Returns the state when it is this caller's turn; null for the current one.</param>
     /// <exception cref="OperationCanceledException">The caller gave up, or the node stopped.</exception>

@@ -120,6 +120,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         {
             PublishesEachWrite = setup.Member.Checkpoints.Segments.Lost is { IsSalvage: true },
             KeyMemoryBytes = settings.KeyMemoryBytes,
+            ValueMemoryBytes = settings.ValueMemoryBytes,
         };
         var storeSetup = new StoreActorSetup(setup.Member, setup.Shared, limits)
         {

@@ -10,6 +10,10 @@ internal sealed partial class StoreActor
 {
     private bool _hasReportedMemory;
 
+    /// <summary>Ends the snapshots of clients that keep too much memory. Call it before the next state is published.</summary>
+    private void CheckRetainedMemory(in MvccStats next) => _setup.Member.Retained.Changed(
+        _setup.Member.PublishedState.Current.Kv.Stats, next, _setup.Limits.KeyMemoryBytes, _setup.Limits.ValueMemoryBytes);
+
     private void CheckKeyMemory(StoreRoot root, IReadOnlyList<KeyVersion> changes)
     {
         var limit = _setup.Limits.KeyMemoryBytes;

@@ -72,6 +72,7 @@ internal sealed partial class StoreActor
         var root = _machine.Root;
         _appliedTerm = root.AppliedTerm;
         _lessor.Installed();
+        CheckRetainedMemory(default);                          // the new state shares nothing with the old one
         _setup.Member.PublishedState.Publish(root);
         _setup.Member.Status.PublishApplied(root.AppliedIndex);
         _watchHub.Replaced(root);

@@ -341,6 +341,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         _setup.Member.Status.PublishLeaseChanges(_lessor.Count(changes));
         var root = _machine.Publish(index, _appliedTerm);
         _lessor.Published(root, changes);                      // first, because callers that wait for this root may ask the lessor at once
+        CheckRetainedMemory(root.Kv.Stats);
         _setup.Member.PublishedState.Publish(root);
         _setup.Member.Status.PublishApplied(index);
         _alarmMetrics.Show(root.Alarms);

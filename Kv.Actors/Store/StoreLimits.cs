@@ -12,4 +12,7 @@ internal sealed record StoreLimits(int CompactStepRecords, TimeSpan CompactPause
 
     /// <summary>The memory of keys at which the NOSPACE alarm is raised.</summary>
     public long KeyMemoryBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The memory of the values that are not read from files.</summary>
+    public long ValueMemoryBytes { get; init; } = long.MaxValue;
 }

@@ -4,7 +4,7 @@ using Kv.Persistence.Threading;
 namespace Kv.Actors.Snapshots;
 
 /// <summary>Opens snapshots for clients, a few at a time, because each begins with a sort and a pass over all records.</summary>
-internal sealed class ClientSnapshots(BackgroundExecutor executor, TimeProvider clock)
+internal sealed class ClientSnapshots(RetainedStates retained, BackgroundExecutor executor, TimeProvider clock)
 {
     /// <summary>The number of snapshots that are being opened at a time. Further callers wait, but never for a slow reader.</summary>
     internal const int MaxOpening = 2;
@@ -21,11 +21,25 @@ internal sealed class ClientSnapshots(BackgroundExecutor executor, TimeProvider 
         await EnterAsync(cancel).ConfigureAwait(false);
         try
         {
-            return await executor.Run<Stream>("snapshot", () => new SnapshotStream(ExportedDatabase.Of(root()), executor, clock), cancel).ConfigureAwait(false);
+            return await executor.Run<Stream>("snapshot", () => Open(root()), cancel).ConfigureAwait(false);
         }
         finally
         {
             Leave();
+        }
+    }
+
+    private SnapshotStream Open(StoreRoot root)
+    {
+        var state = retained.Add(root.Kv.Stats);               // first, because a compaction can end while the file is measured
+        try
+        {
+            return new SnapshotStream(ExportedDatabase.Of(root), state, executor, clock);
+        }
+        catch
+        {
+            state.Dispose();
+            throw;
         }
     }
 

@@ -6,8 +6,8 @@ namespace Kv.Actors.Snapshots;
 
 /// <summary>A state as a bbolt file that is produced while it is read, so that it needs no disk space. One reader at a time.</summary>
 /// <remarks>
-/// The state keeps compacted values and deleted segments alive, so it is released after <see cref="IdleLimit"/> without a read. Seeking backwards starts
-/// the file again.
+/// The state keeps compacted values and deleted segments alive, so it is released after <see cref="IdleLimit"/> without a read, or when
+/// <see cref="RetainedStates"/> evicts it. Seeking backwards starts the file again.
 /// </remarks>
 internal sealed class SnapshotStream : Stream
 {
@@ -15,9 +15,13 @@ internal sealed class SnapshotStream : Stream
     internal static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(5);
 
     private const int PieceBytes = 256 << 10;
+    private const string EvictedText = "the member needs the memory of this snapshot, whose revisions have been compacted since: request a new one";
+
     private readonly BackgroundExecutor _executor;
     private readonly BoltMeta _meta;
     private readonly ITimer _idle;
+    private readonly RetainedStates.State _retained;
+    private volatile bool _isEvicted;
     private volatile Source? _source;                          // null once the state is released
     private ReadOnlyMemory<byte> _piece;
     private long _pieceStart;
@@ -25,12 +29,18 @@ internal sealed class SnapshotStream : Stream
     private bool _isDisposed;
 
     /// <summary>Measures the file. O(records).</summary>
-    public SnapshotStream(ExportedDatabase database, BackgroundExecutor executor, TimeProvider clock)
+    public SnapshotStream(ExportedDatabase database, RetainedStates.State retained, BackgroundExecutor executor, TimeProvider clock)
     {
+        _retained = retained;
         _executor = executor;
         _meta = database.Measure();
         _source = new Source(database.Pieces(_meta, PieceBytes));
-        _idle = clock.CreateTimer(_ => _source = null, state: null, IdleLimit, Timeout.InfiniteTimeSpan);
+        _idle = clock.CreateTimer(_ => Release(), state: null, IdleLimit, Timeout.InfiniteTimeSpan);
+        retained.OnEvicted(() =>
+        {
+            _isEvicted = true;
+            _source = null;
+        });
     }
 
     /// <inheritdoc/>
@@ -62,7 +72,8 @@ internal sealed class SnapshotStream : Stream
     public override int Read(Span<byte> buffer)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
-        var source = _source ?? throw new IOException($"the snapshot was not read for {IdleLimit.TotalMinutes} minutes: request a new one");
+        var source = _source
+            ?? throw new IOException(_isEvicted ? EvictedText : $"the snapshot was not read for {IdleLimit.TotalMinutes} minutes: request a new one");
         _idle.Change(IdleLimit, Timeout.InfiniteTimeSpan);
         var read = 0;
         while (read < buffer.Length && _position < Length)
@@ -115,9 +126,15 @@ internal sealed class SnapshotStream : Stream
     protected override void Dispose(bool disposing)
     {
         _isDisposed = true;
-        _source = null;
+        Release();
         _idle.Dispose();
         base.Dispose(disposing);
+    }
+
+    private void Release()
+    {
+        _source = null;
+        _retained.Dispose();
     }
 
     private void MoveToPosition(Source source)

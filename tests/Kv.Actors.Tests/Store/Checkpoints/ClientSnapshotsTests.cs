@@ -14,9 +14,10 @@ public sealed class ClientSnapshotsTests
 {
     private readonly FakeTimeProvider _clock = new();
     private readonly StateMachine _machine = new(new NodeId(1), 0);
+    private readonly RetainedStates _retained = new();
     private readonly ClientSnapshots _snapshots;
 
-    public ClientSnapshotsTests() => _snapshots = new ClientSnapshots(BackgroundExecutor.Threads, _clock);
+    public ClientSnapshotsTests() => _snapshots = new ClientSnapshots(_retained, BackgroundExecutor.Threads, _clock);
 
     [Fact]
     public async Task Only_a_few_are_opened_at_a_time_and_a_cancelled_caller_takes_no_slot()
@@ -87,7 +88,8 @@ public sealed class ClientSnapshotsTests
         Put(keys: 10_000, valueBytes: 3500);
         var allocated = Allocations.Of(() =>
         {
-            using var snapshot = new SnapshotStream(ExportedDatabase.Of(_machine.Root), BackgroundExecutor.Threads, _clock);
+            using var state = _retained.Add(_machine.Root.Kv.Stats);
+            using var snapshot = new SnapshotStream(ExportedDatabase.Of(_machine.Root), state, BackgroundExecutor.Threads, _clock);
             snapshot.CopyTo(Stream.Null);
         });
         Assert.InRange(allocated, 0, 3_000_000);
@@ -105,6 +107,17 @@ public sealed class ClientSnapshotsTests
 
         _clock.Advance(SnapshotStream.IdleLimit);
         Assert.Contains("not read for 5 minutes", Assert.Throws<IOException>(() => snapshot.ReadByte()).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_evicted_snapshot_fails_its_next_read_with_the_reason()
+    {
+        Put(keys: 100, valueBytes: 100);
+        await using var snapshot = await Create();
+        Assert.Equal(0, snapshot.ReadByte());
+
+        _retained.Changed(_machine.Root.Kv.Stats, after: default, keyLimit: 1000, valueLimit: 0);
+        Assert.Contains("needs the memory of this snapshot", Assert.Throws<IOException>(() => snapshot.ReadByte()).Message, StringComparison.Ordinal);
     }
 
     private void Put(int keys, int valueBytes)
