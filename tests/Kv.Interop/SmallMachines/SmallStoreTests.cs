@@ -1,5 +1,7 @@
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Interop.Tenants;
+using Kv.Interop.ZooKeeper;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
@@ -96,6 +98,75 @@ public sealed class SmallStoreTests
         var counted = await reader.CountAsync();
         Assert.Equal(keys, counted.Count);
         SmallMember.AssertSurvived(small);
+    }
+
+    [InteropFact("memory-limit", "etcdctl")]
+    public async Task Stalled_snapshots_of_compacted_states_are_ended_before_the_memory_runs_out()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var client = new StoreClient(member.Server);
+        await FillAsync(member.Server);
+        using var first = client.Maintenance.Snapshot(new SnapshotRequest());
+        Assert.True(await first.ResponseStream.MoveNext());
+        await RefillAsync(member.Server);
+        using var second = client.Maintenance.Snapshot(new SnapshotRequest());
+        Assert.True(await second.ResponseStream.MoveNext());
+        await RefillAsync(member.Server);
+
+        var ended = await Assert.ThrowsAsync<RpcException>(() => first.ResponseStream.ReadAllAsync().CountAsync().AsTask());
+        Assert.Contains("needs the memory of this snapshot", ended.Status.Detail, StringComparison.Ordinal);
+        await CtlAsync(member.Server, "snapshot", "save", Path.Combine(member.Server.Scratch, "saved.db"));
+    }
+
+    [InteropFact("memory-limit")]
+    public async Task Many_ZooKeeper_clients_list_a_large_directory_at_once()
+    {
+        await using var member = new SmallMember();
+        member.Server.Launcher = [.. member.Server.Launcher, "env", "DOTNET_PROCESSOR_COUNT=16"];      // a small container on a large machine
+        await member.Server.LaunchAsync();
+        using var session = await TreeSession.OpenAsync(member.ZooKeeperPort);
+        Assert.Equal([0], await session.CallAsync(TreeSession.Create("/large")));
+        foreach (var numbers in Enumerable.Range(0, 19_000).Chunk(200))
+        {
+            var errors = await session.CallAsync([.. numbers.Select(static number => TreeSession.Create($"/large/{number:D1000}"))]);
+            Assert.All(errors, static error => Assert.Equal(0, error));
+        }
+
+        var readers = await Task.WhenAll(Enumerable.Range(0, 30).Select(_ => TreeSession.OpenAsync(member.ZooKeeperPort)));
+        await Task.WhenAll(readers.Select(static reader => TryListAsync(reader, "/large")));
+        await Eventually.HoldsAsync(async () => await TryListAsync(await TreeSession.OpenAsync(member.ZooKeeperPort), "/large"));
+        SmallMember.AssertSurvived(member.Server);
+    }
+
+    /// <summary>Lists a node's children and disconnects. Returns false if the member disconnects first, as it may while memory is short.</summary>
+    private static async Task<bool> TryListAsync(TreeSession session, string path)
+    {
+        try
+        {
+            Assert.Equal([0], await session.CallAsync(new Request(Opcode.GetChildren, path, false)));
+            return true;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+        finally
+        {
+            session.Dispose();
+        }
+    }
+
+    /// <summary>Empties a full store as the manual says, and fills it again.</summary>
+    private static async Task RefillAsync(KvServer server)
+    {
+        using var client = new StoreClient(server);
+        await CtlAsync(server, "del", "--prefix", StoreClient.Prefix);
+        await client.CompactAsync();
+        await CtlAsync(server, "alarm", "disarm");
+        await client.Keys.PutAsync(new PutRequest { Key = StoreClient.Key(0) });
+        await client.CompactAsync();
+        await FillAsync(server);
     }
 
     /// <summary>Puts keys until that is refused, and returns their number.</summary>
