@@ -20,8 +20,8 @@ internal static partial class SettingsPage
         environment variable take precedence over the file. There are complete examples for [a single member](../../hocon/single.conf),
         [three members on one machine](../../hocon/cluster.conf) and [production](../../hocon/production.conf).
 
-        An unknown key under `kv` fails the start. The member starts with a warning if nothing in the file is a setting, or if `settings contradict each other`,
-        such as `--backup-interval` without `--backup-dir`.
+        An unknown key under `kv` fails the start. The member starts with a warning if the file has keys but none is a setting, or if
+        `settings contradict each other`, such as `--backup-interval` without `--backup-dir`.
         """;
 
     private const string Source = "[reference.conf](../../hocon/reference.conf) and [wal-journal.conf](../../hocon/wal-journal.conf)";
