@@ -29,7 +29,7 @@ internal sealed partial class ClientConnection
 
         var reserved = bytes > ShareBytes ? (int)bytes : 0;
         var since = _services.Now;
-        while (reserved > 0 && _socket.IsMemoryShort && !IsClosed)
+        while (reserved > 0 && !IsClosed && !TryReserve(reserved))
         {
             await _services.Store.PauseAsync(_retryPause).ConfigureAwait(false);
             if (_services.Now.Since(since) > _memoryTimeout)
@@ -43,14 +43,29 @@ internal sealed partial class ClientConnection
             return;
         }
 
-        Hold(reserved);
-        if (reserved > 0)
-        {
-            _output.EnsureRoom(reserved + SendBytes);          // with room for notifications and new children
-        }
-
         await AnswerAsync(request).ConfigureAwait(false);
         Hold(-reserved);                                       // the reply is sent next, which counts it again
+    }
+
+    /// <summary>Counts and allocates the memory of a reply; false if there is none now.</summary>
+    private bool TryReserve(int bytes)
+    {
+        if (_socket.IsMemoryShort)
+        {
+            return false;
+        }
+
+        Hold(bytes);
+        try
+        {
+            _output.EnsureRoom(bytes + SendBytes);             // with room for notifications and new children
+            return true;
+        }
+        catch (OutOfMemoryException)                           // a small heap can refuse one large array although the limits are kept
+        {
+            Hold(-bytes);
+            return false;
+        }
     }
 
     /// <summary>Returns the size of a reply; 0 if the request is malformed or refused.</summary>
