@@ -214,6 +214,7 @@ internal sealed partial class ClientConnection
                 await LoginFailedAsync(refusedSuperUser ?? "").ConfigureAwait(false);
             }
 
+            TakeNotifications(upTo: long.MaxValue);
             _output.WriteReply(request.Xid, 0, _isEnding ? ZooError.AuthFailed : ZooError.None);
             Replied(request);
             return;
@@ -232,6 +233,7 @@ internal sealed partial class ClientConnection
             error = MayUseTree() ? ZooError.AuthFailed : ZooError.AuthenticationRequired;
         }
 
+        TakeNotifications(upTo: long.MaxValue);
         var start = _output.BeginReply(request.Xid, 0, error);
         _output.WriteInt(token?.Length ?? -1);
         _output.WriteRaw(token);
