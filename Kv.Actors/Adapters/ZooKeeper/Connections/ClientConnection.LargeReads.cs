@@ -16,35 +16,76 @@ internal sealed partial class ClientConnection
         request.Type is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.MultiRead && SizeReply(request) >= MeasuredListBytes;
 
     /// <summary>Answers a read whose reply may be large. Such a reply is not built while the member's memory for clients is used up.</summary>
+    /// <remarks>The read holds no memory while it waits for its tenant's turn, and no turn while it waits for memory. Either would delay others.</remarks>
     private async Task AnswerWhenRoomAsync(ClientRequest request)
     {
         await SendAsync().ConfigureAwait(false);
-        var bytes = SizeReply(request, isExact: true);
+        long? bytes = null;
+        var waited = TimeSpan.Zero;
+        while (!IsClosed)
+        {
+            using (var turn = NeedsTurn(request) ? await WaitForTurnAsync(TenantOf(request), _readWeight).ConfigureAwait(false) : null)
+            {
+                if (IsClosed)
+                {
+                    return;
+                }
+
+                var before = _output.Length;
+                turn?.BeginRead();
+                bytes ??= SizeReply(request, isExact: true);
+                var isAnswered = TryAnswer(request, bytes.Value);
+                if (turn is not null)
+                {
+                    ChargeRead(turn, _output.Length - before);
+                }
+
+                if (isAnswered)
+                {
+                    return;
+                }
+            }
+
+            waited += await WaitForMemoryAsync(_memoryTimeout - waited, bytes.Value).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Answers a read whose reply has about this size; false if there is no memory for it now.</summary>
+    private bool TryAnswer(ClientRequest request, long bytes)
+    {
         if (bytes > ReadRequests.MaxReplyBytes)
         {
             WriteError(request.Xid, ZooError.Marshalling);
             Replied(request);
-            return;
+            return true;
         }
 
         var reserved = bytes > ShareBytes ? (int)bytes : 0;
+        if (reserved > 0 && !TryReserve(reserved))
+        {
+            return false;
+        }
+
+        Answer(request);
+        Hold(-reserved);                                       // the reply is sent next, which counts it again
+        return true;
+    }
+
+    /// <summary>Pauses until a shortage of memory has ended, and returns the time that took. Closes the connection after the timeout.</summary>
+    private async Task<TimeSpan> WaitForMemoryAsync(TimeSpan timeout, long replyBytes)
+    {
         var since = _services.Now;
-        while (reserved > 0 && !IsClosed && !TryReserve(reserved))
+        do
         {
             await _services.Store.PauseAsync(_retryPause).ConfigureAwait(false);
-            if (_services.Now.Since(since) > _memoryTimeout)
+            if (_services.Now.Since(since) > timeout)
             {
-                Drop($"there is no memory for a reply of about {bytes} bytes (kv.limits.response-bytes)");
+                Drop($"there is no memory for a reply of about {replyBytes} bytes (kv.limits.response-bytes)");
             }
         }
+        while (!IsClosed && _socket.IsMemoryShort);
 
-        if (IsClosed)
-        {
-            return;
-        }
-
-        await AnswerAsync(request).ConfigureAwait(false);
-        Hold(-reserved);                                       // the reply is sent next, which counts it again
+        return _services.Now.Since(since);
     }
 
     /// <summary>Counts and allocates the memory of a reply; false if there is none now.</summary>

@@ -10,8 +10,7 @@ internal sealed partial class ClientConnection
     /// <summary>Answers a read: at once, or in its turn if there are tenants.</summary>
     private ValueTask AnswerAsync(ClientRequest request)
     {
-        var mayWait = request.Type is not (OpCode.Ping or OpCode.SetWatches or OpCode.SetWatches2);
-        if (mayWait && !_services.Store.LocalState.Tenants.IsEmpty)
+        if (NeedsTurn(request))
         {
             return AnswerInTurnAsync(request);
         }

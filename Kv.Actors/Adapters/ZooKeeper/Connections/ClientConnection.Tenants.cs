@@ -75,6 +75,9 @@ internal sealed partial class ClientConnection
         return User.Length > 0 ? tenants.OfUser(User) : tenants.OfKey(FirstKeyOf(request));
     }
 
+    private bool NeedsTurn(ClientRequest read) =>
+        read.Type is not (OpCode.Ping or OpCode.SetWatches or OpCode.SetWatches2) && !_services.Store.LocalState.Tenants.IsEmpty;
+
     /// <summary>Answers a read in its tenant's turn. The size of the previous reply is the estimate for this one.</summary>
     private async ValueTask AnswerInTurnAsync(ClientRequest request)
     {
@@ -88,8 +91,13 @@ internal sealed partial class ClientConnection
         var before = _output.Length;
         turn.BeginRead();
         Answer(request);
-        _readWeight = RequestWeight.OfRead(keys: 1, _output.Length - before);
-        turn.EndRead(keys: 1, _output.Length - before);
+        ChargeRead(turn, _output.Length - before);
+    }
+
+    private void ChargeRead(Turn turn, int replyBytes)
+    {
+        _readWeight = RequestWeight.OfRead(keys: 1, replyBytes);
+        turn.EndRead(keys: 1, replyBytes);
     }
 
     /// <summary>Waits for a turn, and closes the connection if there is none. Meanwhile it answers pings, so that the client keeps its session.</summary>

@@ -84,7 +84,7 @@ internal sealed class TreeMachine
             .Where(static key => key is not ("\0state" or "node") && !key.Contains("zookeeper", StringComparison.Ordinal)),
     ];
 
-    private static byte[] Request(OpCode type, Action<JuteWriter> writeBody)
+    public static byte[] Request(OpCode type, Action<JuteWriter> writeBody)
     {
         var writer = new JuteWriter();
         writer.WriteInt(1);
