@@ -15,7 +15,7 @@ internal sealed class SnapshotStream : Stream
     internal static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(5);
 
     private const int PieceBytes = 256 << 10;
-    private const string EvictedText = "the member needs the memory of this snapshot, whose revisions have been compacted since: request a new one";
+    private const string EvictedText = "the member needs the memory of this snapshot, whose state the store no longer holds: request a new one";
 
     private readonly BackgroundExecutor _executor;
     private readonly BoltMeta _meta;
