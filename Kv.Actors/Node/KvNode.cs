@@ -288,7 +288,11 @@ public sealed partial class KvNode : IAsyncDisposable
     }
 
     /// <summary>Opens a watch stream whose responses are passed to <paramref name="write"/>, one batch at a time.</summary>
-    public Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write) => WatchHubActor.OpenAsync(Actors.WatchHub, write, _setup.Shared.Executor);
+    public Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write) => OpenWatchAsync(write, client: null);
+
+    /// <summary>Opens a watch stream whose watchers count for a client, together with those of its other streams.</summary>
+    internal Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write, object? client) =>
+        WatchHubActor.OpenAsync(Actors.WatchHub, write, _setup.Shared.Executor, client);
 
     /// <summary>Hands leadership over to another voter, and waits until this member follows it.</summary>
     /// <returns>

@@ -115,10 +115,11 @@ internal sealed class WatchHubActor : HandlerActor
     /// <summary>Opens a stream for a client.</summary>
     /// <param name="write">See <see cref="WatchStreamSetup.Write"/>.</param>
     /// <param name="executor">Creates the promise; null is <see cref="BackgroundExecutor.Threads"/>.</param>
-    public static Task<WatchStream> OpenAsync(IActorRef hub, Func<WatchResponseBatch, Task> write, BackgroundExecutor? executor = null)
+    /// <param name="client">See <see cref="WatchStreamSetup.Client"/>.</param>
+    public static Task<WatchStream> OpenAsync(IActorRef hub, Func<WatchResponseBatch, Task> write, BackgroundExecutor? executor = null, object? client = null)
     {
         var opened = (executor ?? BackgroundExecutor.Threads).Promise<WatchStream>();
-        hub.Tell(new Open(write, opened), ActorRefs.NoSender);
+        hub.Tell(new Open(write, opened, client), ActorRefs.NoSender);
         return opened.Task;
     }
 
@@ -157,7 +158,7 @@ internal sealed class WatchHubActor : HandlerActor
         var ended = _executor.Promise();
         var jitter = _opened % 101 / 1000.0;               // spread over 0 to 10 %, without random numbers
         var counts = _counters.Open();
-        var setup = new WatchStreamSetup(_limits, Self, _published, open.Write, ended, jitter, _counters, counts, _keys, _flows);
+        var setup = new WatchStreamSetup(_limits, Self, _published, open.Write, ended, jitter, _counters, counts, _keys, _flows, open.Client);
         var stream = Context.ActorOf(WatchStreamActor.Props(setup).WithDispatcher(_dispatcher), $"s{_opened++}");
         Context.Watch(stream);
         Counted(() => _streams++);
@@ -172,7 +173,8 @@ internal sealed class WatchHubActor : HandlerActor
     /// <summary>From the gateway: open a stream.</summary>
     /// <param name="Write">See <see cref="WatchStreamSetup.Write"/>.</param>
     /// <param name="Opened">Completes with the opened stream.</param>
-    public sealed record Open(Func<WatchResponseBatch, Task> Write, TaskCompletionSource<WatchStream> Opened);
+    /// <param name="Client">See <see cref="WatchStreamSetup.Client"/>.</param>
+    public sealed record Open(Func<WatchResponseBatch, Task> Write, TaskCompletionSource<WatchStream> Opened, object? Client = null);
 
     private sealed class ActorMailbox(IActorRef stream)
     {

@@ -14,25 +14,22 @@ internal sealed class WatchKeyMemory(long limit, int maxWatchers = int.MaxValue)
     /// <summary>The bytes of key and range_end together that are not counted for each watcher.</summary>
     public const int FreeBytes = 1024;
 
-    private readonly SharedLimit _watcherLimit = new(maxWatchers);
     private long _held;
-    private long _watchers;
+
+    /// <summary>The watchers of each client.</summary>
+    public ClientCounts<object> Watchers { get; } = new(new SharedLimit(maxWatchers));
 
     public long Held => Volatile.Read(ref _held);
 
     /// <summary>The bytes counted for a watcher; 0 for ordinary keys.</summary>
     public static int CostOf(WatchSpec spec) => Math.Max(0, spec.Range.Key.Length + (spec.Range.End?.Length ?? 0) - FreeBytes);
 
-    /// <summary>Whether a stream with some watchers may add another. The first always fits, because streams have their own limit.</summary>
-    public bool Admits(int own) => own == 0 || _watcherLimit.Admits(Volatile.Read(ref _watchers), own);
-
-    /// <summary>Counts a new watcher; false when there is no room for its keys.</summary>
+    /// <summary>Counts the keys of a new watcher; false when there is no room for them.</summary>
     public bool TryHold(WatchSpec spec)
     {
         var bytes = CostOf(spec);
         if (bytes == 0 || Interlocked.Add(ref _held, bytes) <= limit)
         {
-            Interlocked.Increment(ref _watchers);
             return true;
         }
 
@@ -41,9 +38,9 @@ internal sealed class WatchKeyMemory(long limit, int maxWatchers = int.MaxValue)
     }
 
     /// <summary>Releases a watcher and its bytes.</summary>
-    public void Release(WatchSpec spec)
+    public void Release(object client, WatchSpec spec)
     {
-        Interlocked.Decrement(ref _watchers);
+        Watchers.Release(client);
         Interlocked.Add(ref _held, -CostOf(spec));
     }
 }

@@ -16,6 +16,7 @@ namespace Kv.Actors.Watch;
 /// <param name="Counts">This stream's entry in those counters, which it closes.</param>
 /// <param name="Keys">Counts the long keys of all streams.</param>
 /// <param name="Flows">Runs the flow to the client, which may outlive the actor by one write.</param>
+/// <param name="Client">Equal for the streams whose watchers count together; null if this stream counts by itself.</param>
 internal sealed record WatchStreamSetup(
     WatchLimits Limits,
     IActorRef Hub,
@@ -26,7 +27,8 @@ internal sealed record WatchStreamSetup(
     WatchEventCounters Counters,
     WatchEventCounters.Entry Counts,
     WatchKeyMemory Keys,
-    IMaterializer Flows);
+    IMaterializer Flows,
+    object? Client);
 
 /// <summary>
 /// The actor of one watch stream: passes messages to <see cref="WatchStreamCore"/>, sends its commands to the hub, and answers the
@@ -52,7 +54,7 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
     {
         ArgumentNullException.ThrowIfNull(setup);
         _setup = setup;
-        _core = new WatchStreamCore(setup.Limits, setup.Keys);
+        _core = new WatchStreamCore(setup.Limits, setup.Keys, setup.Client);
         _counts = setup.Counts;
         _demand = new WatchDemand(Self, _counts);
 

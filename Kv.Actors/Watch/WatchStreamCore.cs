@@ -34,6 +34,7 @@ public sealed class WatchStreamCore
 
     private readonly WatchLimits _limits;
     private readonly WatchKeyMemory _keys;
+    private readonly object _client;
     private readonly Dictionary<long, WatchCursor> _watchers = [];
     private readonly WatchResponseQueue _queue;
     private readonly UnsyncedGroups _unsynced = new();
@@ -49,8 +50,10 @@ public sealed class WatchStreamCore
 
     /// <param name="limits">Bounds.</param>
     /// <param name="keys">Counts the long keys of all streams.</param>
-    internal WatchStreamCore(WatchLimits limits, WatchKeyMemory keys)
+    /// <param name="client">Equal for the streams whose watchers count together; null if this stream counts by itself.</param>
+    internal WatchStreamCore(WatchLimits limits, WatchKeyMemory keys, object? client = null)
     {
+        _client = client ?? new object();
         (_limits, _queue, _keys) = (limits, new WatchResponseQueue(limits), keys);
     }
 
@@ -103,7 +106,7 @@ public sealed class WatchStreamCore
             return;
         }
 
-        if (!_keys.Admits(_watchers.Count))
+        if (!_keys.Watchers.TryTake(_client, isExempt: _watchers.Count == 0))       // streams have their own limit
         {
             Refuse(TooManyReason, current);
             return;
@@ -111,6 +114,7 @@ public sealed class WatchStreamCore
 
         if (!_keys.TryHold(spec))
         {
+            _keys.Watchers.Release(_client);
             Refuse(LongKeysReason, current);
             return;
         }
@@ -388,7 +392,7 @@ public sealed class WatchStreamCore
     {
         foreach (var cursor in _watchers.Values)
         {
-            _keys.Release(cursor.Spec);
+            _keys.Release(_client, cursor.Spec);
         }
 
         _watchers.Clear();
@@ -397,7 +401,7 @@ public sealed class WatchStreamCore
     private void End(WatchCursor cursor)
     {
         _watchers.Remove(cursor.Id);
-        _keys.Release(cursor.Spec);
+        _keys.Release(_client, cursor.Spec);
         cursor.State = WatchState.Closed;
         if (cursor.KnownToHub)
         {

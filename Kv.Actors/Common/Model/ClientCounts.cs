@@ -12,12 +12,14 @@ internal sealed class ClientCounts<TClient>(SharedLimit limit)
     public long Limit => limit.Total;
 
     /// <summary>Takes one for a client; false if the limit refuses it.</summary>
-    public bool TryTake(TClient client)
+    /// <param name="client">The client.</param>
+    /// <param name="isExempt">Whether it is counted without being refused.</param>
+    public bool TryTake(TClient client, bool isExempt = false)
     {
         lock (_gate)
         {
             var own = _counts.GetValueOrDefault(client);
-            if (!limit.Admits(_used, own))
+            if (!isExempt && !limit.Admits(_used, own))
             {
                 return false;
             }

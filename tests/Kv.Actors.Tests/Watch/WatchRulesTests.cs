@@ -97,6 +97,27 @@ public sealed class WatchRulesTests
         Assert.Equal(2, other.WatcherCount);
     }
 
+    [Fact]
+    public void The_streams_of_one_client_do_not_use_up_the_reserve_of_watchers()
+    {
+        var memory = new WatchKeyMemory(0, maxWatchers: 320);
+        var leaking = Enumerable.Range(0, 20).Select(_ => Fill(client: "leaking")).ToList();
+
+        Assert.Equal([240, .. Enumerable.Repeat(1, 19)], leaking);
+        Assert.Equal(11, Fill(client: "other"));
+
+        int Fill(string client)
+        {
+            var stream = new WatchStreamCore(new WatchLimits(), memory, client);
+            for (var number = 0; number < 320; number++)
+            {
+                stream.Create(Spec("a"), 1);
+            }
+
+            return stream.WatcherCount;
+        }
+    }
+
     /// <summary>A request may have a key and a range end of 2 MB, and the client may keep the watcher indefinitely.</summary>
     [Fact]
     public void Long_keys_are_watched_up_to_a_bound_for_all_streams_and_short_keys_always()

@@ -38,7 +38,12 @@ public sealed class LeakingClientTests : IDisposable
         using var leaker = new StoreClient(member.Server, Leaker);
         await other.PutAsync(SmallMember.NearlyAllKeys - 10_000, valueBytes: 200, perTxn: 100);
 
-        await LeakWatchersAsync(leaker);
+        for (var stream = 0; stream < 10; stream++)            // more than would use up the reserve if each counted as a client
+        {
+            await LeakWatchersAsync(leaker);
+        }
+
+        await AssertGetsWatchersAsync(other);
         await LeakTreeWatchesAsync(member);
         await AssertRefusedAsync("kv.limits.max-leases", Parallel.ForAsync(
             0, 100_000, new ParallelOptions { MaxDegreeOfParallelism = 100 },
@@ -146,6 +151,17 @@ public sealed class LeakingClientTests : IDisposable
         using var body = new StringContent("""{"TTL": "60s"}""");
         using var created = await http.PutAsync(new Uri($"http://127.0.0.1:{member.ConsulPort}/v1/session/create"), body);
         created.EnsureSuccessStatusCode();
+    }
+
+    private static async Task AssertGetsWatchersAsync(StoreClient client)
+    {
+        using var call = await client.WatchAsync();
+        for (var number = 0; number < 10; number++)
+        {
+            await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = StoreClient.Key(number) } });
+            Assert.True(await call.ResponseStream.MoveNext());
+            Assert.Equal("", call.ResponseStream.Current.CancelReason);
+        }
     }
 
     private async Task LeakWatchersAsync(StoreClient leaker)
