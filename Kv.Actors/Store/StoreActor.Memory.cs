@@ -5,7 +5,7 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Replication;
 
-/// <content>Raises the alarm when the keys fill their memory. Each member checks its own limit, whichever member or protocol has proposed the writes.</content>
+/// <content>Raises the alarm when the keys fill their memory. Each member checks, whichever member or protocol has proposed the writes.</content>
 internal sealed partial class StoreActor
 {
     private bool _hasReportedMemory;
@@ -16,8 +16,8 @@ internal sealed partial class StoreActor
 
     private void CheckKeyMemory(StoreRoot root, IReadOnlyList<KeyVersion> changes)
     {
-        var limit = _setup.Limits.KeyMemoryBytes;
-        if (root.Kv.Stats.KeyMemoryBytes < limit || !IsNew(root.AppliedIndex))
+        var limit = KeyMemoryLimit.Of(root.Members, _setup.Member.Status.Self, _setup.Limits.KeyMemoryBytes);
+        if (!limit.IsReachedBy(root.Kv.Stats) || !IsNew(root.AppliedIndex))
         {
             _hasReportedMemory = false;
             return;
@@ -26,7 +26,7 @@ internal sealed partial class StoreActor
         if (!_hasReportedMemory)
         {
             _hasReportedMemory = true;
-            _log.Warning("{0}", KeyMemory.DescribeFull(root.Kv.Stats, limit));
+            _log.Warning("{0}", limit.DescribeFull(root.Kv.Stats));
         }
 
         var isRaised = root.Alarms.Contains(_setup.Member.Status.Self, AlarmType.Nospace);

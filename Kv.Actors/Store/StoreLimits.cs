@@ -10,7 +10,7 @@ internal sealed record StoreLimits(int CompactStepRecords, TimeSpan CompactPause
     /// <summary>Whether each write is published by itself. A salvage needs that, because the next write may need a lost value and stop the node.</summary>
     public bool PublishesEachWrite { get; init; }
 
-    /// <summary>The memory of keys at which the NOSPACE alarm is raised.</summary>
+    /// <summary>This member's limit for the memory of keys. See <see cref="State.KeyMemoryLimit"/>.</summary>
     public long KeyMemoryBytes { get; init; } = long.MaxValue;
 
     /// <summary>The memory of the values that are not read from files.</summary>

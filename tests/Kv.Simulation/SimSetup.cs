@@ -102,6 +102,7 @@ internal sealed record SimSetup(
             size = {{(Plan.Faults.HasFlag(FaultKinds.Sizes) ? "statefulset/n" : "0")}}
           }
           raft.max-unsynced-bytes = {{MaxUnsyncedBytes}}
+          store.key-memory-bytes = 1GiB # it is in the log, so the default would make a seed's history depend on the machine
           node-dispatcher = "akka.actor.default-dispatcher"
           watch-dispatcher = "akka.actor.default-dispatcher"
           persistence.journal-dispatcher = "akka.actor.default-dispatcher"

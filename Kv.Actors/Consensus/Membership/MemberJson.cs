@@ -6,7 +6,7 @@ namespace Kv.Actors.Membership;
 /// <summary>A member, or a change of one, as JSON in etcd's field names: the form in bucket <c>members</c>, log entries and the identity file.</summary>
 /// <remarks><code>
 ///  {"id":9,"peerURLs":["http://a:2380"],"isLearner":true,"name":"a","clientURLs":["http://a:2379"],
-///   "isPromote":true,"maxLearners":1,"dataVersion":2,"staysOut":true}
+///   "isPromote":true,"maxLearners":1,"dataVersion":2,"keyMemoryBytes":50331648,"staysOut":true}
 /// </code>
 /// All fields except <c>id</c> and <c>peerURLs</c> are omitted when empty. They are read and written by hand, because building a serializer's metadata would
 /// take longer at each start than processing all the records.
@@ -23,6 +23,9 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
 
     /// <summary>The newest data version that the member supports. etcd does not have this field.</summary>
     public int? DataVersion { get; init; }
+
+    /// <summary>The member's limit for the memory of keys. etcd does not have this field.</summary>
+    public long? KeyMemoryBytes { get; init; }
 
     /// <summary>The learner limit. etcd does not have this field.</summary>
     public int? MaxLearners { get; init; }
@@ -86,6 +89,7 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
             IsPromote = Flag(json, "isPromote"),
             MaxLearners = Number(json, "maxLearners"),
             DataVersion = Number(json, "dataVersion"),
+            KeyMemoryBytes = LongNumber(json, "keyMemoryBytes"),
             StaysOut = Flag(json, "staysOut"),
         };
     }
@@ -133,6 +137,11 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
             json.WriteNumber("dataVersion", dataVersion);
         }
 
+        if (KeyMemoryBytes is { } keyMemoryBytes)
+        {
+            json.WriteNumber("keyMemoryBytes", keyMemoryBytes);
+        }
+
         if (StaysOut is { } staysOut)
         {
             json.WriteBoolean("staysOut", staysOut);
@@ -143,14 +152,20 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
 
     public static bool? Flag(JsonElement json, string name) => Field(json, name, JsonValueKind.True, JsonValueKind.False)?.GetBoolean();
 
-    private static int? Number(JsonElement json, string name)
+    private static int? Number(JsonElement json, string name) => LongNumber(json, name) switch
+    {
+        < int.MinValue or > int.MaxValue => throw new JsonException($"{name} is out of range."),
+        var number => (int?)number,
+    };
+
+    private static long? LongNumber(JsonElement json, string name)
     {
         if (Field(json, name, JsonValueKind.Number) is not { } field)
         {
             return null;
         }
 
-        return field.TryGetInt32(out var number) ? number : throw new JsonException($"{name} is {field}.");
+        return field.TryGetInt64(out var number) ? number : throw new JsonException($"{name} is {field}.");
     }
 
     private static void WriteTexts(Utf8JsonWriter json, string name, IReadOnlyList<string> texts)

@@ -20,6 +20,9 @@ public sealed record ClusterMember(
     /// <summary>The newest data version that the member's program supports: <see cref="Apply.DataVersion"/>.</summary>
     public int DataVersion { get; init; } = 1;
 
+    /// <summary>The limit for the memory of keys that the member has last published; 0 if it has published none.</summary>
+    internal long KeyMemoryBytes { get; init; }
+
     /// <summary>Names the member in messages: <c>kv-1 (http://10.0.0.1:2380, id 8211f1d0f64f3269)</c>.</summary>
     internal string Label => $"{(Name.Length > 0 ? Name : "unnamed")} ({(PeerUrls.IsDefaultOrEmpty ? "" : $"{string.Join(' ', PeerUrls)}, ")}id {Id})";
 
@@ -36,8 +39,8 @@ public sealed record ClusterMember(
     internal static ClusterMember From(MemberJson read) =>
         new(new NodeId(read.Id), read.Name ?? "", [.. read.PeerUrls ?? []], [.. read.ClientUrls ?? []], read.IsLearner ?? false)
         {
-            DataVersion =
-            read.DataVersion ?? 1
+            DataVersion = read.DataVersion ?? 1,
+            KeyMemoryBytes = read.KeyMemoryBytes ?? 0,
         };
 
     internal MemberJson Record() => new(Id.Value, PeerUrls.IsDefault ? [] : PeerUrls)
@@ -46,6 +49,7 @@ public sealed record ClusterMember(
         Name = Name.Length == 0 ? null : Name,
         ClientUrls = ClientUrls.IsDefaultOrEmpty ? null : ClientUrls,
         DataVersion = DataVersion == 1 ? null : DataVersion,
+        KeyMemoryBytes = KeyMemoryBytes == 0 ? null : KeyMemoryBytes,
     };
 }
 
@@ -64,6 +68,7 @@ public sealed class MemberSet
     {
         _members = members;
         _removed = removed;
+        ByKeyMemory = [.. members.Values.Where(static member => member.KeyMemoryBytes > 0).OrderBy(static member => member.KeyMemoryBytes)];
     }
 
     /// <summary>All members by ascending id.</summary>
@@ -74,6 +79,9 @@ public sealed class MemberSet
 
     /// <summary>Number of members, learners included.</summary>
     public int Count => _members.Count;
+
+    /// <summary>The members that have published a limit for the memory of keys, the smallest first.</summary>
+    internal ImmutableArray<ClusterMember> ByKeyMemory { get; }
 
     /// <summary>The member with this id, or null.</summary>
     public ClusterMember? Find(NodeId id) => _members.GetValueOrDefault(id.Value);

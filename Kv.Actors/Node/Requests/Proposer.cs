@@ -29,7 +29,7 @@ internal sealed class Proposer(
     /// <summary>Quota of persisted events, in bytes.</summary>
     public long EventQuotaBytes { get; init; } = long.MaxValue / 2;
 
-    /// <summary>The memory of keys at which puts are refused.</summary>
+    /// <summary>This member's limit for the memory of keys. See <see cref="KeyMemoryLimit"/>.</summary>
     public long KeyMemoryBytes { get; init; } = long.MaxValue;
 
     public LeaseLimit Leases { get; init; } = new(new SharedLimit(int.MaxValue));
@@ -114,7 +114,7 @@ internal sealed class Proposer(
         var root = published.Current;
         var refusal = WriteAdmission.Check(request, root.Takeover, root.Alarms);
         var cost = WriteCost.Of(request);
-        var lacksMemory = cost != default && root.Kv.Stats.KeyMemoryBytes >= KeyMemoryBytes;
+        var lacksMemory = cost != default && KeyMemoryLimit.Of(root.Members, status.Self, KeyMemoryBytes).IsReachedBy(root.Kv.Stats);
         if (refusal == KvError.None && (lacksMemory || WriteAdmission.IsOverQuota(cost, root.Kv.Stats, quotaBytes)))
         {
             turn?.Dispose();

@@ -214,6 +214,7 @@ internal sealed partial class StateMachine
             InternalRaftRequest.BodyOneofCase.ClusterVersionSet => request.ClusterVersionSet.Version == _clusterVersion,
             InternalRaftRequest.BodyOneofCase.MemberAttributes => _members.Find(new NodeId(request.MemberAttributes.MemberId)) is { } member
                 && member.Name == request.MemberAttributes.Name && member.DataVersion == VersionOf(request.MemberAttributes)
+                && member.KeyMemoryBytes == request.MemberAttributes.KeyMemoryBytes
                 && member.ClientUrls.SequenceEqual(request.MemberAttributes.ClientUrls),
             _ => false,
         };
@@ -403,7 +404,13 @@ internal sealed partial class StateMachine
     {
         if (_members.Find(new NodeId(attributes.MemberId)) is { } member)
         {
-            _members = _members.With(member with { Name = attributes.Name, ClientUrls = [.. attributes.ClientUrls], DataVersion = VersionOf(attributes) });
+            _members = _members.With(member with
+            {
+                Name = attributes.Name,
+                ClientUrls = [.. attributes.ClientUrls],
+                DataVersion = VersionOf(attributes),
+                KeyMemoryBytes = attributes.KeyMemoryBytes,
+            });
             _dataVersion = DataVersion.Next(_dataVersion, _members);
         }
     }

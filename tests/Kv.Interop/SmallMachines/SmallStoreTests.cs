@@ -85,6 +85,9 @@ public sealed class SmallStoreTests
         await small.LogHasAsync(Full);
 
         await small.KillAsync();
+        await CtlAsync(leader, "alarm", "disarm");
+        Assert.Equal(keys, await FillAsync(leader));           // its limit also holds while it is down
+        Assert.Contains($"limit of member {small.Name} (", await CtlAsync(leader, "endpoint", "status"), StringComparison.Ordinal);
         using var client = new StoreClient(leader);
         for (var number = 0; number < 100; number++)
         {
@@ -134,7 +137,8 @@ public sealed class SmallStoreTests
         }
 
         var readers = await Task.WhenAll(Enumerable.Range(0, 30).Select(_ => TreeSession.OpenAsync(member.ZooKeeperPort)));
-        await Task.WhenAll(readers.Select(static reader => TryListAsync(reader, "/large")));
+        var listed = await Task.WhenAll(readers.Select(static reader => TryListAsync(reader, "/large")));
+        Assert.Contains(true, listed);
         await Eventually.HoldsAsync(async () => await TryListAsync(await TreeSession.OpenAsync(member.ZooKeeperPort), "/large"));
         SmallMember.AssertSurvived(member.Server);
     }

@@ -9,8 +9,7 @@ namespace Kv.Actors.Adapters.ZooKeeper.Maintenance;
 /// Each compaction hashes the whole store, so the budget is at least an eighth of the store.
 /// </remarks>
 /// <param name="maxBytes">The budget of a small store.</param>
-/// <param name="memoryBytes">The budget that even a large store does not exceed, because its versions are in memory.</param>
-internal sealed class HistoryBudget(long maxBytes, long memoryBytes = long.MaxValue)
+internal sealed class HistoryBudget(long maxBytes)
 {
     /// <summary>The estimated memory of a change without its key and value.</summary>
     private const int ChangeBytes = 100;
@@ -32,9 +31,10 @@ internal sealed class HistoryBudget(long maxBytes, long memoryBytes = long.MaxVa
     /// <summary>Counts the new changes, and returns the revision to compact to; null if the history is within its budget. O(new changes).</summary>
     /// <param name="root">The newest state.</param>
     /// <param name="isLeader">Other members allow half as much again, so that normally only the leader proposes.</param>
-    public long? Decide(MvccRoot root, bool isLeader)
+    /// <param name="memoryBytes">The budget that even a large store does not exceed, because its versions are in memory.</param>
+    public long? Decide(MvccRoot root, bool isLeader, long memoryBytes = long.MaxValue)
     {
-        Count(root);
+        Count(root, memoryBytes);
         while (_samples.TryPeek(out var oldest) && oldest.Revision <= root.CompactRevision)
         {
             _sampledBytes -= _samples.Dequeue().Bytes;
@@ -59,7 +59,7 @@ internal sealed class HistoryBudget(long maxBytes, long memoryBytes = long.MaxVa
         return null;
     }
 
-    private void Count(MvccRoot root)
+    private void Count(MvccRoot root, long memoryBytes)
     {
         var history = root.History;
         for (var i = history.IndexOf(Math.Max(_countedTo, root.CompactRevision) + 1); i < history.Count; i++)

@@ -16,9 +16,8 @@ internal sealed class TreeMaintenance(ConnectionServices services)
     private readonly HistoryBudget? _history = services.Settings.MaxHistoryBytes switch
     {
         0 => null,
-        var maxBytes when services.Store.Node.Settings.QuotaBytes is > 0 and var quota =>
-            new HistoryBudget(Math.Min(maxBytes, quota / 4), services.Store.Node.Settings.KeyMemoryBytes / 4),
-        var maxBytes => new HistoryBudget(maxBytes, services.Store.Node.Settings.KeyMemoryBytes / 4),
+        var maxBytes when services.Store.Node.Settings.QuotaBytes is > 0 and var quota => new HistoryBudget(Math.Min(maxBytes, quota / 4)),
+        var maxBytes => new HistoryBudget(maxBytes),
     };
 
     /// <summary>Compacts the store if the tree's history exceeds its budget. Claimed history is kept while the store has room.</summary>
@@ -32,13 +31,14 @@ internal sealed class TreeMaintenance(ConnectionServices services)
         }
 
         var claim = services.Store.Tenants.History.OldestClaim();
-        if (_history?.Decide(root, node.Status.Raft.IsLeader) is not { } wanted)
+        var keyLimit = node.KeyMemoryLimit.Bytes;
+        if (_history?.Decide(root, node.Status.Raft.IsLeader, memoryBytes: keyLimit / 4) is not { } wanted)
         {
             return null;
         }
 
         var hasRoom = HistoryBudget.HasRoom(root.Stats.SizeBytesWithoutEvents, node.Settings.QuotaBytes)
-            && HistoryBudget.HasRoom(root.Stats.KeyMemoryBytes, node.Settings.KeyMemoryBytes);
+            && HistoryBudget.HasRoom(root.Stats.KeyMemoryBytes, keyLimit);
         var revision = claim is not null && hasRoom ? Math.Min(wanted, claim.Revision) : wanted;
         if (revision <= Math.Max(1, root.CompactRevision))
         {

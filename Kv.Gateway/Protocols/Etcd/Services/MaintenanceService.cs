@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
-using Kv.Actors.Mvcc;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
@@ -57,9 +56,10 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
             response.Errors.Add($"kvactors: {lost}");
         }
 
-        if (root.Kv.Stats.KeyMemoryBytes >= node.Settings.KeyMemoryBytes)
+        var keyLimit = node.KeyMemoryLimit;
+        if (keyLimit.IsReachedBy(root.Kv.Stats))
         {
-            response.Errors.Add($"kvactors: {KeyMemory.DescribeFull(root.Kv.Stats, node.Settings.KeyMemoryBytes)}");
+            response.Errors.Add($"kvactors: {keyLimit.DescribeFull(root.Kv.Stats)}");
         }
 
         foreach (var alarm in root.Alarms.All)

@@ -51,7 +51,7 @@ public sealed class HistoryBudgetTests
         Change("zookeeper/node", times: 30);
 
         Assert.Null(_budget.Decide(_store.Publish(), isLeader: true));
-        Assert.NotNull(new HistoryBudget(100_000, memoryBytes: 20_000).Decide(_store.Publish(), isLeader: true));
+        Assert.NotNull(new HistoryBudget(100_000).Decide(_store.Publish(), isLeader: true, memoryBytes: 20_000));
     }
 
     /// <summary>Each change counts about 1,000 bytes.</summary>
