@@ -101,6 +101,18 @@ public sealed class TenantLimitsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_health_result_of_an_external_service_passes_at_the_quota()
+    {
+        const string Register = "PUT catalog/register {'Node':'n','Address':'192.0.2.1',";
+        await Teams.DoAsync("root", Register + "'Service':{'Service':'a'},'Check':{'CheckID':'c','ServiceID':'a','Status':'passing'}}");
+        await FillAsync();
+
+        await Teams.DoAsync("a", Register + "'Check':{'CheckID':'c','ServiceID':'a','Status':'critical'}}");
+        var checks = await Teams.GetAsync("a", "health/checks/a");
+        Assert.Equal("critical", (string?)checks[0]!["Status"]);
+    }
+
+    [Fact]
     public async Task A_write_may_not_scan_too_many_keys_but_a_read_and_root_may()
     {
         await Task.WhenAll(Enumerable.Range(0, 501).Select(number => Member.Kv.PutAsync(Put($"b/{number}"), _b).ResponseAsync));
