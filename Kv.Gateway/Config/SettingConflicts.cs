@@ -74,6 +74,12 @@ internal static class SettingConflicts
             yield return $"{Ping} is not shorter than {Unreachable}, so healthy members can count as unreachable";
         }
 
+        var keepFor = settings.Flags.Duration("backup-keep-for");
+        if (keepFor > TimeSpan.Zero && keepFor < settings.Flags.Duration("backup-interval"))
+        {
+            yield return "--backup-keep-for is shorter than --backup-interval, so only the newest backup is kept";
+        }
+
         var retention = settings.Flags.Duration("backup-retention");
         if (changed.Contains(Base) && retention > TimeSpan.Zero && settings.File.Time(Base) > retention / 4)
         {

@@ -34,6 +34,7 @@ public sealed class SettingConflictsTests
     [InlineData("", "kv.cluster.restore-to = 5", "without --restore-from")]
     [InlineData("--audit-log-maxage=3", "", "without --audit-log-path")]
     [InlineData("--backup-to=/b --backup-retention=24h", "kv.backup.continuous.base-interval = 12h", "a quarter of --backup-retention")]
+    [InlineData("--backup-dir=/b --backup-interval=24h --backup-keep-for=1h", "", "only the newest backup is kept")]
     [InlineData("", "kv.peer.ping-interval = 5s", "kv.peer.unreachable-after")]
     public void A_setting_that_another_one_defeats_gets_a_warning(string flags, string hocon, string reason)
     {
@@ -48,6 +49,7 @@ public sealed class SettingConflictsTests
     [InlineData("--enable-zookeeper", "kv.zookeeper { require-authentication = auto, max-request-bytes = much }")]
     [InlineData("--enable-zookeeper", "kv.zookeeper { max-request-bytes = null, require-user = [1] }\nkv.peer.ping-interval = [1]")]
     [InlineData("--backup-dir=/b --backup-interval=1h", "")]
+    [InlineData("--backup-dir=/b --backup-interval=1h --backup-keep-for=24h", "")]
     public void Other_settings_get_none(string flags, string hocon) => Assert.Empty(Run(flags, hocon).Warnings);
 
     [Fact]
