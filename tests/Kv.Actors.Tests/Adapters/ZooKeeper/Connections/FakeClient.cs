@@ -3,7 +3,6 @@ using System.Net;
 using System.Threading.Channels;
 using Kv.Actors.Adapters.ZooKeeper;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
-using Kv.Actors.ZooKeeperTree;
 using Kv.Actors.ZooKeeperTree.Wire;
 using Kv.Testing;
 
