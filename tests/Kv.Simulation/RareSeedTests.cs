@@ -26,6 +26,10 @@ public sealed class RareSeedTests
         AssertPasses(20261363, SimPlan.Cluster with { Faults = FaultKinds.Copies | FaultKinds.Managed | FaultKinds.Memory | FaultKinds.Sizes });
 
     [Fact]
+    public void A_new_volume_may_take_the_removed_id_of_its_predecessor_from_an_outdated_copy() =>
+        AssertPasses(20261232, SimPlan.Cluster with { Faults = FaultKinds.Copies | FaultKinds.Managed | FaultKinds.Memory | FaultKinds.Sizes });
+
+    [Fact]
     public void A_member_that_was_away_does_not_overwrite_what_a_rolled_back_majority_has_committed_since()
     {
         var faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Stops | FaultKinds.Accidents | FaultKinds.Managed;

@@ -58,6 +58,9 @@ internal sealed class InvariantChecker
         _majority.Lost(member);
     }
 
+    /// <summary>Records that the volume of a member that was scaled away is deleted. Its successor may take its id from an outdated member list.</summary>
+    public void Discarded(ulong member) => _durability.Lost(member);
+
     /// <summary>Records a violation that was found within a member's turn. It is thrown at the next check.</summary>
     public void Found(ViolationException? violation) => _wrong ??= violation;
 

@@ -169,6 +169,11 @@ internal sealed class SimMachine
         if (hasNewDisk && Process is null)
         {
             World.Trace?.Write($"n{Number} has a new disk");
+            if (Self is { } previous)
+            {
+                World.Checker!.Discarded(previous.Value);
+            }
+
             (Disk, Self, LastRaft) = (NewDisk(), null, null);
         }
     }
