@@ -11,7 +11,9 @@ namespace Kv.Actors.Replication;
 internal sealed partial class RaftActor
 {
     private const int ReplayedAtOnce = 16;                     // events
+    private const int ReplayedBytesAtOnce = 1 << 20;           // the throttle cannot pause for entries that the store has not been given
     private readonly ReplayThrottle? _replayThrottle = StorageExtension.For(Context.System).ReplayThrottle;
+    private long _replayedBytes;                               // since entries were last passed to the store
     private bool _isReplaying = true;
     private bool _hasReplayedEntries;                          // passed to the store during the replay
     private ulong _committedBefore;                            // the commit index that this start found on disk
@@ -54,8 +56,18 @@ internal sealed partial class RaftActor
             Load(meta, _setup.Member.Snapshots.MembersOf(meta));
         }
 
-        if (!_setup.ForceNewCluster && LastSequenceNr % ReplayedAtOnce == 0)
+        if (recorded is RaftEvent.Appended appended)
         {
+            foreach (var entry in appended.Entries)
+            {
+                _replayedBytes += entry.Size;
+            }
+        }
+
+        var isBatchFull = LastSequenceNr % ReplayedAtOnce == 0 || _replayedBytes >= ReplayedBytesAtOnce;
+        if (isBatchFull && !_setup.ForceNewCluster)
+        {
+            _replayedBytes = 0;
             ApplyReplayed();
         }
 

@@ -24,6 +24,7 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
     private const int MaxSkipped = 8, MaxMarks = 1000;
     private readonly Lock _gate = new();
     private readonly List<(long Revision, WalPosition End)> _marks = [];
+    private WalPosition? _firstFound;                          // by the previous move; a replay sets no marks, and must not search the whole log each time
 
     /// <summary>The size of the log's next file.</summary>
     public long FileBytes => log.SegmentBytes;
@@ -53,6 +54,7 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
         var missing = new List<KeyVersion>();
         var sequence = 0L;
         ValueFile? file = null;
+        WalPosition? firstFound = null;
         var copy = Array.Empty<byte>();
         var fields = new List<ReadOnlyMemory<byte>>();
         try
@@ -67,7 +69,7 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
 
                 if (copy.Length < record.Length)
                 {
-                    copy = new byte[Math.Max(record.Length, copy.Length * 2)];
+                    copy = new byte[record.Length + (record.Length / 8)];
                 }
 
                 record.CopyTo(copy);
@@ -93,6 +95,7 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
                         file = open(WalDirectory.SegmentPath(directory, position.Sequence));
                     }
 
+                    firstFound ??= position;
                     copy.AsSpan().Overlaps(value, out var at);
                     var offset = position.Offset + WalRecord.HeaderBytes + at;
                     changes[next].MoveValue(file.PlaceOf(offset, value.Length, Crc32C.Compute(value)));
@@ -105,6 +108,7 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
             // A checkpoint has made that segment obsolete and contains these values. The next checkpoint moves them.
         }
 
+        _firstFound = firstFound ?? _firstFound;
         for (; next < changes.Count; next++)
         {
             missing.Add(changes[next]);
@@ -171,7 +175,8 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
             }
 
             var isMarkInLog = start >= 0 && _marks[0].End.Sequence >= log.FirstSequence;
-            return isMarkInLog ? log.Read(_marks[0].End) : log.ReadAll();
+            var from = isMarkInLog ? _marks[0].End : _firstFound;
+            return from is { } position && position.Sequence >= log.FirstSequence ? log.Read(position) : log.ReadAll();
         }
     }
 }

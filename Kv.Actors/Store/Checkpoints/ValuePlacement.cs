@@ -82,7 +82,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <summary>Counts applied bytes, and starts moving older values to the log once enough have accumulated. Call it on the store's thread.</summary>
     /// <param name="root">The state with these changes.</param>
     /// <param name="bytes">Their size.</param>
-    /// <param name="isReplay">Whether they were in the log when the node started.</param>
+    /// <param name="isReplay">Whether they were in the log when the node started. The call then moves values itself if the executor is behind.</param>
     /// <param name="executor">Moves the values.</param>
     /// <param name="expectsCheckpoint">Whether checkpoints are incremental, and so usually take the values before memory is full.</param>
     public void Applied(MvccRoot root, long bytes, bool isReplay, BackgroundExecutor executor, bool expectsCheckpoint = false)
@@ -102,28 +102,26 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 
         var unsaved = Interlocked.Add(ref _unsaved, bytes);
         var waitsForCheckpoint = expectsCheckpoint && unsaved < memoryBytes;
-        if (waitsForCheckpoint || _unmoved < _newest || _isMovingToLog || root.Stats.RecordBytes <= memoryBytes)
+        if (waitsForCheckpoint || _unmoved < _newest || root.Stats.RecordBytes <= memoryBytes)
         {
             return;
         }
 
-        _unmoved = 0;
-        _isMovingToLog = true;
-        executor.Run("values to the log", () =>
+        if (!_isMovingToLog)
         {
-            try
+            _unmoved = 0;
+            _isMovingToLog = true;
+            executor.Run("values to the log", () =>
             {
-                MoveToLog(root, log);
-            }
-#pragma warning disable CA1031 // no caller waits for this work, so any failure stops the node
-            catch (Exception failure)
-#pragma warning restore CA1031
-            {
-                ReadFailed?.Invoke(failure);
-            }
-
-            _isMovingToLog = false;
-        });
+                MoveToLogOrStop(root, log);
+                _isMovingToLog = false;
+            });
+        }
+        else if (isReplay && _unmoved >= memoryBytes)
+        {
+            _unmoved = 0;
+            MoveToLogOrStop(root, log);                        // a replay can outpace the background work until the memory is full
+        }
     }
 
     /// <summary>Moves the values of a state that was just written as a checkpoint. O(records); may run concurrently with the writer and readers.</summary>
@@ -215,6 +213,24 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         }
     }
 
+    private void MoveToLogOrStop(MvccRoot root, LoggedValues log)
+    {
+        try
+        {
+            MoveToLog(root, log);
+        }
+        catch (OutOfMemoryException)                           // a small heap can refuse the buffer for a large record; the next move includes these values
+        {
+            FullCollection.Begin();
+        }
+#pragma warning disable CA1031 // no caller waits for this work, so any failure stops the node
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            ReadFailed?.Invoke(failure);
+        }
+    }
+
     /// <summary>Replaces the values written since the last call, except the newest, with references into the log. O(changes).</summary>
     private void MoveToLog(MvccRoot root, LoggedValues log)
     {
@@ -246,7 +262,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
             }
 
             var segments = new ValueSegments();
-            foreach (var missing in log.Move(changes, OpenLogFile))
+            foreach (var missing in MoveAll(changes, log))
             {
                 if (missing.ValueLength < ValueSegments.LargeValueBytes)
                 {
@@ -256,6 +272,21 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 
             _loggedTo = changes[^1].ModRevision - 1;           // its transaction may continue after the last change
             Collect(bytes);
+        }
+    }
+
+    /// <summary>Returns the changes that are not in the log. A search can skip a value that recurs, so it is repeated while it finds large ones.</summary>
+    private List<KeyVersion> MoveAll(List<KeyVersion> changes, LoggedValues log)
+    {
+        while (true)
+        {
+            var missing = log.Move(changes, OpenLogFile);
+            if (missing.Count == changes.Count || !missing.Exists(static change => change.ValueLength >= ValueSegments.LargeValueBytes))
+            {
+                return missing;
+            }
+
+            changes = missing;
         }
     }
 

@@ -87,6 +87,33 @@ public sealed class LargeRequestTests : IDisposable
         Assert.True(await TryPutAsync(member));
     }
 
+    /// <summary>The log grows so long when checkpoints fall behind. Here the first run has them turned off instead.</summary>
+    [InteropFact("memory-limit")]
+    public async Task A_long_log_of_large_writes_is_replayed()
+    {
+        const int Writes = 600;
+        await using var member = new SmallMember();
+        var limited = member.Server.Launcher;
+        var hocon = Path.Combine(member.Server.Scratch, "no-checkpoints.conf");
+        await File.WriteAllTextAsync(hocon, "kv.raft.checkpoint-min-log-bytes = 1GiB, kv.store.value-memory-bytes = 1GiB");
+        member.Server.Launcher = [];
+        member.Server.UseFlags($"--hocon={hocon}");
+        await member.Server.LaunchAsync();
+        using var writer = new StoreClient(member.Server);
+        await Parallel.ForAsync(0, Writes, new ParallelOptions { MaxDegreeOfParallelism = 6 }, async (number, cancel) =>
+        {
+            var put = new PutRequest { Key = StoreClient.Key(number), Value = UnsafeByteOperations.UnsafeWrap(new byte[Megabyte]) };
+            await writer.Keys.PutAsync(put, cancellationToken: cancel);
+        });
+
+        member.Server.Launcher = limited;
+        member.Server.UseFlags();
+        await member.KillAndRestartAsync();
+        using var reader = new StoreClient(member.Server);
+        var counted = await reader.CountAsync();
+        Assert.Equal(Writes, counted.Count);
+    }
+
     [InteropFact("memory-limit")]
     public async Task A_large_catalog_raises_the_alarm()
     {

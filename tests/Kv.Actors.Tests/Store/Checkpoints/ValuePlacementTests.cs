@@ -120,6 +120,73 @@ public sealed class ValuePlacementTests
         CheckAll();
     }
 
+    [Fact]
+    public async Task A_replay_that_outpaces_the_background_work_keeps_few_values_in_memory()
+    {
+        const long memoryBytes = Some / 3;
+        using var log = WalWriter.Open(_disk, "/wal", Log(200_000));
+        for (var from = 0; from < Keys; from += 10)
+        {
+            await log.AppendAsync(JournalRecordType.Events, Record(Enumerable.Range(from, 10).Select(static key => (Key(key), Value(key)))));
+        }
+
+        var values = new ValuePlacement(_disk, memoryBytes) { Log = new LoggedValues("/wal", log, "raft"), ReadFailed = _failures.Add };
+        for (var from = 0; from < Keys; from += 10)
+        {
+            Put(key => key >= from && key < from + 10);
+            values.Applied(Store.Root, 10 * ValueBytes, isReplay: true, new Stalled());
+            var inMemory = Store.Root.Records().Where(static record => record.InFile is null).Sum(static record => record.ValueLength);
+            Assert.InRange(inMemory, 1, 2 * memoryBytes);
+        }
+
+        Assert.Empty(_failures);
+        CheckAll();
+    }
+
+    /// <summary>The search begins before the changes. An older write of the same value matches a later change, and earlier ones are skipped.</summary>
+    [Fact]
+    public async Task Large_values_that_recur_under_one_key_are_all_found_in_the_log()
+    {
+        using var log = WalWriter.Open(_disk, "/wal", Log(8 << 20));
+        var values = new ValuePlacement(_disk, memoryBytes: 0) { Log = new LoggedValues("/wal", log, "raft"), ReadFailed = _failures.Add };
+        foreach (var batch in (string[])["aaaa", "baba"])
+        {
+            foreach (var letter in batch)
+            {
+                var value = Enumerable.Repeat((byte)letter, ValueSegments.LargeValueBytes).ToArray();
+                await log.AppendAsync(JournalRecordType.Events, Record([(Key(0), value)]));
+                var txn = Store.BeginTxn();
+                txn.Put(Key(0), value, LeaseId.None);
+                txn.End();
+            }
+
+            _machine.Publish(1, 1);
+            values.Applied(Store.Root, bytes: 1, isReplay: true, new Here());
+        }
+
+        Assert.Empty(_failures);
+        Assert.All(Store.Root.Records(), static record => Assert.NotNull(record.InFile));
+        Assert.Equal("aaaababa", string.Concat(Store.Root.Records().Select(static record => (char)record.ReadValue().Span[0])));
+    }
+
+    [Fact]
+    public async Task A_move_to_the_log_that_lacks_memory_is_made_up_by_the_next_one()
+    {
+        using var log = WalWriter.Open(_disk, "/wal", Log(200_000));
+        var values = new ValuePlacement(_disk, memoryBytes: 0) { Log = new LoggedValues("/wal", log, "raft"), ReadFailed = _failures.Add };
+        await log.AppendAsync(JournalRecordType.Events, Record([(Key(0), Value(0))]));
+        Put(static key => key == 0);
+
+        values.LogReader = static _ => throw new InsufficientMemoryException();
+        values.Applied(Store.Root, bytes: 1, isReplay: false, new Here());
+        Assert.Empty(_failures);
+        Assert.Null(Store.Root.Get(Key(0))!.InFile);
+
+        values.LogReader = null;
+        values.Applied(Store.Root, bytes: 1, isReplay: false, new Here());
+        Assert.NotNull(Store.Root.Get(Key(0))!.InFile);
+    }
+
     /// <summary>Regression: the search for one value took time proportional to its length times the log's, and no checkpoint could finish meanwhile.</summary>
     [Fact]
     public async Task Values_that_look_like_each_other_are_found_as_fast_as_others()
@@ -232,6 +299,11 @@ public sealed class ValuePlacementTests
     private sealed class Here : BackgroundExecutor
     {
         public override Task<T> Run<T>(string name, Func<T> work, CancellationToken cancel) => Task.FromResult(work());
+    }
+
+    private sealed class Stalled : BackgroundExecutor
+    {
+        public override Task<T> Run<T>(string name, Func<T> work, CancellationToken cancel) => new TaskCompletionSource<T>().Task;
     }
 
     private static WalOptions Log(int segmentBytes) =>
