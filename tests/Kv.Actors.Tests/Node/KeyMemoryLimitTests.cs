@@ -61,7 +61,10 @@ public sealed class KeyMemoryLimitTests : IAsyncLifetime
         await Eventually.HoldsAsync(AcceptsMoreAfterDisarmAsync);
     }
 
-    /// <summary>Puts three times the keys that fit into the small limit, or stops at NOSPACE.</summary>
+    [Fact]
+    public void The_metric_of_the_others_shows_its_limit() => Assert.Equal(SmallLimit, _cluster["a"].Metrics.KeyMemoryLimitBytes.Value);
+
+    /// <summary>Puts three times the keys that fit into the small limit, or stops at NOSPACE. A change of the leader may lose some.</summary>
     private async Task<KvError> FillAsync()
     {
         await _cluster.LeaderAsync();
@@ -86,6 +89,8 @@ public sealed class KeyMemoryLimitTests : IAsyncLifetime
             await _cluster["a"].ProposeAsync<AlarmResponse>(new InternalRaftRequest { Alarm = alarm });
         }
 
-        return await FillAsync() == KvError.None;
+        var error = await FillAsync();
+        var keyBytes = _cluster["a"].PublishedState.Current.Kv.Stats.KeyMemoryBytes;
+        return error == KvError.None && keyBytes > 3 * SmallLimit;
     }
 }
