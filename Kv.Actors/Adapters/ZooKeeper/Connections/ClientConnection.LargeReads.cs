@@ -20,34 +20,36 @@ internal sealed partial class ClientConnection
     private async Task AnswerWhenRoomAsync(ClientRequest request)
     {
         await SendAsync().ConfigureAwait(false);
-        long? bytes = null;
         var waited = TimeSpan.Zero;
-        while (!IsClosed)
+        var missingBytes = await AnswerIfRoomAsync(request, measuredBytes: null).ConfigureAwait(false);
+        while (missingBytes is { } bytes)
         {
-            using (var turn = NeedsTurn(request) ? await WaitForTurnAsync(TenantOf(request), _readWeight).ConfigureAwait(false) : null)
-            {
-                if (IsClosed)
-                {
-                    return;
-                }
-
-                var before = _output.Length;
-                turn?.BeginRead();
-                bytes ??= SizeReply(request, isExact: true);
-                var isAnswered = TryAnswer(request, bytes.Value);
-                if (turn is not null)
-                {
-                    ChargeRead(turn, _output.Length - before);
-                }
-
-                if (isAnswered)
-                {
-                    return;
-                }
-            }
-
-            waited += await WaitForMemoryAsync(_memoryTimeout - waited, bytes.Value).ConfigureAwait(false);
+            waited += await WaitForMemoryAsync(_memoryTimeout - waited, bytes).ConfigureAwait(false);
+            missingBytes = await AnswerIfRoomAsync(request, bytes).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Makes one attempt in the tenant's turn, and charges the tenant for it.</summary>
+    /// <returns>The size of the reply if there is no memory for it now; null if the read is answered or the connection is closed.</returns>
+    private async Task<long?> AnswerIfRoomAsync(ClientRequest request, long? measuredBytes)
+    {
+        var needsTurn = !IsClosed && NeedsTurn(request);
+        using var turn = needsTurn ? await WaitForTurnAsync(TenantOf(request), _readWeight).ConfigureAwait(false) : null;
+        if (IsClosed)
+        {
+            return null;
+        }
+
+        var before = _output.Length;
+        turn?.BeginRead();
+        var bytes = measuredBytes ?? SizeReply(request, isExact: true);
+        var isAnswered = TryAnswer(request, bytes);
+        if (turn is not null)
+        {
+            ChargeRead(turn, _output.Length - before);
+        }
+
+        return isAnswered ? null : bytes;
     }
 
     /// <summary>Answers a read whose reply has about this size; false if there is no memory for it now.</summary>

@@ -24,7 +24,7 @@ internal sealed class FakeClient : IClientSocket
 
     public long HeldBytes => Volatile.Read(ref _heldBytes);
 
-    /// <summary>How often the connection has read <see cref="IsMemoryShort"/>.</summary>
+    /// <summary>The number of reads of <see cref="IsMemoryShort"/>.</summary>
     public int MemoryChecks => Volatile.Read(ref _memoryChecks);
 
     public bool IsMemoryShort
@@ -46,7 +46,7 @@ internal sealed class FakeClient : IClientSocket
     {
         var client = new FakeClient(adapter);
         adapter.Services.Store.Stopping.Register(client._connection.Close);
-        _ = client._connection.RunAsync();
+        _ = client.RunAsync();
         var connect = new JuteWriter();
         connect.WriteInt(0);
         connect.WriteLong(0);
@@ -92,5 +92,18 @@ internal sealed class FakeClient : IClientSocket
         }
 
         return new ValueTask(sending);
+    }
+
+    /// <summary>Passes a failure of the connection on to <see cref="ReceiveAsync"/>, which would otherwise only time out.</summary>
+    private async Task RunAsync()
+    {
+        try
+        {
+            await _connection.RunAsync();
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            _received.Writer.TryComplete(failure);
+        }
     }
 }
