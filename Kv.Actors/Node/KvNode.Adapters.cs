@@ -2,16 +2,12 @@ using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
-using Kv.Actors.State;
 
 namespace Kv.Actors.Node;
 
 /// <content>The calls that protocol adapters need beside those of etcd's API. They make them through their store client.</content>
 public sealed partial class KvNode
 {
-    /// <summary>The memory of keys at which the NOSPACE alarm is raised.</summary>
-    internal KeyMemoryLimit KeyMemoryLimit => KeyMemoryLimit.Of(PublishedState.Current.Members, Status.Self, Settings.KeyMemoryBytes);
-
     /// <summary>Replicates an entry for a module of the state machine. Alarms, quota and load limits apply as for a client; etcd's roles do not.</summary>
     internal Task<Outcome<TResponse>> ProposeToModuleAsync<TResponse>(InternalRaftRequest entry, string user)
         where TResponse : class => _setup.Proposer.ProposeWithoutPermissionsAsync<TResponse>(entry, user);

@@ -116,6 +116,9 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>The parameters of the node's parts.</summary>
     internal NodeSetup Setup => _setup;
 
+    /// <summary>The memory of keys at which the NOSPACE alarm is raised.</summary>
+    internal KeyMemoryLimit KeyMemoryLimit => KeyMemoryLimit.Of(PublishedState.Current.Members, Status.Self, Settings.KeyMemoryBytes);
+
     /// <summary>Runs work outside actors.</summary>
     internal BackgroundExecutor Executor => _setup.Shared.Executor;
 
