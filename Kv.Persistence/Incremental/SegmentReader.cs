@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Io;
 
 namespace Kv.Persistence.Incremental;
@@ -54,7 +55,7 @@ internal sealed class SegmentReader
 
         if (_index.Length < segment.IndexBytes)
         {
-            _index = GC.AllocateUninitializedArray<byte>((int)Math.Min(segment.IndexBytes * 5L / 4, Array.MaxLength));
+            _index = LargeArrays.Allocate((int)Math.Min(segment.IndexBytes * 5L / 4, Array.MaxLength));
         }
 
         var index = _index.AsSpan(0, segment.IndexBytes);
@@ -117,7 +118,7 @@ internal sealed class SegmentReader
             var bytes = (int)Math.Min(Math.Max(length, ReadAheadBytes), _segment.IndexOffset - ValueOffset);
             if (_values.Length < bytes)
             {
-                _values = GC.AllocateUninitializedArray<byte>(bytes);
+                _values = LargeArrays.Allocate(bytes);
             }
 
             Read(_file, _values.AsSpan(0, bytes), ValueOffset);

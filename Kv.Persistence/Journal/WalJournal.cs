@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence;
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Io;
 using Kv.Persistence.Journal;
 using Kv.Persistence.Threading;
@@ -221,7 +222,7 @@ public class WalJournal : PromptJournal
                 _journal.Replay(persistenceId, fromSequenceNr, toSequenceNr, max, (in JournalFrame frame, ReadOnlySpan<byte> payload) =>
                 {
                     throttle?.Wait(frame.SequenceNr, payload.Length);
-                    var value = _serialization.Deserialize(payload.ToArray(), frame.SerializerId, frame.SerializerManifest);
+                    var value = _serialization.Deserialize(LargeArrays.CopyOf(payload), frame.SerializerId, frame.SerializerManifest);
                     recoveryCallback(new Persistent(
                         value, frame.SequenceNr, persistenceId, frame.Manifest, isDeleted: false,
                         sender: ActorRefs.NoSender, frame.WriterGuid, frame.Timestamp));

@@ -1,3 +1,4 @@
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Io;
 
 namespace Kv.Persistence.Wal;
@@ -118,7 +119,7 @@ internal sealed class WalSegment : IDisposable
         {
             if (length > _window.Length)
             {
-                _window = new byte[Math.Max(length, Math.Min(_window.Length * 2L, Array.MaxLength))];
+                _window = LargeArrays.Allocate((int)Math.Max(length, Math.Min(_window.Length * 2L, Array.MaxLength)));
             }
 
             _windowStart = offset;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Threading.Tasks.Sources;
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Io;
 
 namespace Kv.Persistence.Wal;
@@ -407,7 +408,7 @@ public sealed class WalWriter : IDisposable
 
     private void Grow(int atLeast)
     {
-        var larger = GC.AllocateUninitializedArray<byte>((int)Math.Min(Math.Max(atLeast, _filling.Length * 2L), Array.MaxLength));
+        var larger = LargeArrays.Allocate((int)Math.Min(Math.Max(atLeast, _filling.Length * 2L), Array.MaxLength));
         _filling.AsSpan(0, _filled).CopyTo(larger);
         _filling = larger;
     }

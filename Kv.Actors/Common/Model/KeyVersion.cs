@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Model;
@@ -151,7 +152,7 @@ public sealed class KeyVersion
             return Unsafe.As<byte[]>(holder).AsMemory((int)offset, ValueLength);
         }
 
-        var value = GC.AllocateUninitializedArray<byte>(ValueLength);
+        var value = LargeArrays.Allocate(ValueLength);
         Unsafe.As<ValueFile[]>(holder)[0].ReadValueOf(this, value, offset);
         return value;
     }

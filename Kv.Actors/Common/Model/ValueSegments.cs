@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Model;
 
@@ -55,13 +56,13 @@ internal sealed class ValueSegments : IValueKeeper
 
         if (value.Length >= LargeValueBytes)
         {
-            return new ValuePlace(value.ToArray(), 0, value.Length);
+            return new ValuePlace(LargeArrays.CopyOf(value), 0, value.Length);
         }
 
         if (value.Length > _segment.Length - _used)
         {
             var bytes = Math.Clamp(_segment.Length * 2, FirstSegmentBytes, SegmentBytes);
-            _segment = GC.AllocateUninitializedArray<byte>(Math.Max(bytes, value.Length));
+            _segment = LargeArrays.Allocate(Math.Max(bytes, value.Length));
             _used = 0;
         }
 

@@ -1,5 +1,6 @@
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Io;
 using Kv.Persistence.Journal;
 using Kv.Persistence.Wal;
@@ -69,7 +70,7 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
 
                 if (copy.Length < record.Length)
                 {
-                    copy = new byte[record.Length + (record.Length / 8)];
+                    copy = LargeArrays.Allocate(record.Length + (record.Length / 8));
                 }
 
                 record.CopyTo(copy);

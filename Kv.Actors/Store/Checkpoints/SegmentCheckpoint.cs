@@ -6,6 +6,7 @@ using Kv.Actors.Raft;
 using Kv.Actors.State;
 using Kv.Persistence.Bolt;
 using Kv.Persistence.Checkpoint;
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Incremental;
 using Kv.Persistence.Io;
 
@@ -354,7 +355,8 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     {
         if (_value.Length < record.ValueLength)
         {
-            _value = new byte[record.ValueLength];
+            _value = LargeArrays.Allocate(record.ValueLength);
+            Array.Clear(_value);                               // it is written even if a lost value does not fill it
         }
 
         try

@@ -87,13 +87,37 @@ public sealed class LargeRequestTests : IDisposable
         Assert.True(await TryPutAsync(member));
     }
 
-    /// <summary>The log grows so long when checkpoints fall behind. Here the first run has them turned off instead.</summary>
     [InteropFact("memory-limit")]
-    public async Task A_long_log_of_large_writes_is_replayed()
+    public Task A_long_log_of_large_writes_is_replayed() => AssertLongLogIsReplayedAsync();
+
+    /// <summary>With a heap of 96 MiB, .NET often refuses a large array although most of the heap is free. With the default heap it does so rarely.</summary>
+    [InteropFact("memory-limit")]
+    public Task A_long_log_of_large_writes_is_replayed_with_half_the_heap() => AssertLongLogIsReplayedAsync("DOTNET_GCHeapHardLimit=6000000");
+
+    [InteropFact("memory-limit")]
+    public async Task A_large_catalog_raises_the_alarm()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        var meta = Enumerable.Range(0, 60).ToDictionary(static number => $"m{number}", static _ => new string('x', 500));
+        var answer = "true";
+        for (var number = 0; number < 5000 && answer == "true"; number++)
+        {
+            var registration = new { Node = $"n{number}", Address = "127.0.0.1", Service = new { Service = "web", Meta = meta } };
+            using var response = await _http.PutAsJsonAsync($"http://127.0.0.1:{member.ConsulPort}/v1/catalog/register", registration);
+            answer = await response.Content.ReadAsStringAsync();
+        }
+
+        Assert.Equal("etcdserver: mvcc: database space exceeded", answer);
+        await member.Server.LogHasAsync("the keys do not fit into memory");
+    }
+
+    /// <summary>The log grows so long when checkpoints fall behind. Here the first run has them turned off instead.</summary>
+    private static async Task AssertLongLogIsReplayedAsync(params string[] variables)
     {
         const int Writes = 600;
         await using var member = new SmallMember();
-        var limited = member.Server.Launcher;
+        string[] limited = [.. member.Server.Launcher, "env", .. variables];
         var hocon = Path.Combine(member.Server.Scratch, "no-checkpoints.conf");
         await File.WriteAllTextAsync(hocon, "kv.raft.checkpoint-min-log-bytes = 1GiB, kv.store.value-memory-bytes = 1GiB");
         member.Server.Launcher = [];
@@ -112,24 +136,6 @@ public sealed class LargeRequestTests : IDisposable
         using var reader = new StoreClient(member.Server);
         var counted = await reader.CountAsync();
         Assert.Equal(Writes, counted.Count);
-    }
-
-    [InteropFact("memory-limit")]
-    public async Task A_large_catalog_raises_the_alarm()
-    {
-        await using var member = new SmallMember();
-        await member.Server.LaunchAsync();
-        var meta = Enumerable.Range(0, 60).ToDictionary(static number => $"m{number}", static _ => new string('x', 500));
-        var answer = "true";
-        for (var number = 0; number < 5000 && answer == "true"; number++)
-        {
-            var registration = new { Node = $"n{number}", Address = "127.0.0.1", Service = new { Service = "web", Meta = meta } };
-            using var response = await _http.PutAsJsonAsync($"http://127.0.0.1:{member.ConsulPort}/v1/catalog/register", registration);
-            answer = await response.Content.ReadAsStringAsync();
-        }
-
-        Assert.Equal("etcdserver: mvcc: database space exceeded", answer);
-        await member.Server.LogHasAsync("the keys do not fit into memory");
     }
 
     private static async Task AssertRefusedAsync(Task<HttpResponseMessage> request)

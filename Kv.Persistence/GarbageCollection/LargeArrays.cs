@@ -1,0 +1,37 @@
+namespace Kv.Persistence.GarbageCollection;
+
+/// <summary>Allocates the arrays for large records and values, whose allocation must not fail while the heap has room.</summary>
+/// <remarks>
+/// Free regions count against the heap limit until they are returned to the operating system. The workstation collector of .NET 10 returns them only
+/// gradually, even before it throws <see cref="OutOfMemoryException"/>. Many short-lived large arrays can so exhaust a small heap that is two thirds empty.
+/// </remarks>
+internal static class LargeArrays
+{
+    /// <summary>Returns an array with undefined contents.</summary>
+    /// <exception cref="OutOfMemoryException">The heap has no room even without its free regions.</exception>
+    public static byte[] Allocate(int length) => Allocate(length, static bytes => GC.AllocateUninitializedArray<byte>(bytes), ReleaseFreeRegions);
+
+    /// <summary>Returns an array with a copy of the bytes.</summary>
+    public static byte[] CopyOf(ReadOnlySpan<byte> bytes)
+    {
+        var copy = Allocate(bytes.Length);
+        bytes.CopyTo(copy);
+        return copy;
+    }
+
+    /// <summary>Allocates from a given heap, and tries once more after that has released its free memory.</summary>
+    internal static byte[] Allocate(int length, Func<int, byte[]> allocate, Action release)
+    {
+        try
+        {
+            return allocate(length);
+        }
+        catch (OutOfMemoryException)
+        {
+            release();
+            return allocate(length);
+        }
+    }
+
+    private static void ReleaseFreeRegions() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+}
