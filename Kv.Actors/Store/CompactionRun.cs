@@ -15,6 +15,9 @@ namespace Kv.Actors.Replication;
 /// <param name="metrics">Counts what it removes.</param>
 internal sealed class CompactionRun(int stepRecords, TimeProvider clock, NodeMetrics metrics)
 {
+    /// <summary>The step size for each new version. Examining and removing a version count one each, so a compaction is twice as fast as the writes.</summary>
+    private const int RecordsPerNewVersion = 4;
+
     private readonly List<Proposal> _waiting = [];
     private long _started;
 
@@ -55,6 +58,16 @@ internal sealed class CompactionRun(int stepRecords, TimeProvider clock, NodeMet
         }
 
         return IsRunning;
+    }
+
+    /// <summary>Does work in proportion to a write, whatever the pause between steps. The next step reports the end if this reaches it.</summary>
+    /// <param name="newVersions">The number of versions that the write has added.</param>
+    public void KeepAhead(MvccStore store, long newVersions)
+    {
+        var before = store.Stats.Records;
+        var records = Math.Min(newVersions * RecordsPerNewVersion, int.MaxValue);
+        store.CompactStep((int)records);
+        metrics.CompactedKeys.Add(before - store.Stats.Records);
     }
 
     /// <summary>Adds a request that is answered when the compaction has finished.</summary>

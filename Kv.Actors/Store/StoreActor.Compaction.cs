@@ -14,6 +14,13 @@ internal sealed partial class StoreActor
         }
     }
 
+    /// <summary>Advances a compaction after a write. The steps alone fall behind fast writes, such as those of a catch-up, until the memory is full.</summary>
+    private void CompactAfterWrite(long newVersions)
+    {
+        StartCompaction();                                     // first, because only a step ends a compaction and answers its requests
+        _compaction.KeepAhead(_machine.Store, newVersions);
+    }
+
     private void CompactStep()
     {
         if (_compaction.Step(_machine.Store, () => Publish(_machine.Root.AppliedIndex)))

@@ -183,7 +183,14 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
             }
             else if (!entry.Data.IsEmpty)
             {
+                var versionsBefore = _machine.Store.Stats.Records;
                 lap = ApplyRequest(entry, lap);
+                if (_machine.Store.IsCompacting)
+                {
+                    CompactAfterWrite(_machine.Store.Stats.Records - versionsBefore);
+                    lap = _setup.Shared.Clock.GetTimestamp();  // not charged to the next request
+                }
+
                 var isOutOfTime = !_isRecovery && _spent + _setup.Shared.Clock.GetElapsedTime(started, lap) >= _setup.Limits.ApplyTurn;
                 endsTurn = isOutOfTime || _setup.Limits.PublishesEachWrite;
             }

@@ -62,7 +62,7 @@ public sealed partial class MvccStore
         Compact(revision);
     }
 
-    /// <summary>Removes some of the records that compactions have made superfluous; called between batches.</summary>
+    /// <summary>Removes some of the records that compactions have made superfluous; called between transactions.</summary>
     /// <param name="records">The number of changes to examine and versions to remove in this step. A key's versions are removed together.</param>
     /// <returns>Whether more is left to do.</returns>
     public bool CompactStep(int records = DefaultCompactBudget)

@@ -104,6 +104,32 @@ public sealed class SmallStoreTests
     }
 
     [InteropFact("memory-limit", "etcdctl")]
+    public async Task A_member_that_catches_up_with_many_updates_and_compactions_raises_no_alarm()
+    {
+        const int Keys = 50_000, Rounds = 10;                  // together nearly twice the versions that fit
+        using var limit = new MemoryLimit(SmallMember.Mebibytes);
+        await using var cluster = await ProcessCluster.StartAsync(3, "--snapshot-catchup-entries=10000");
+        var leader = await cluster.LeaderAsync();
+        var small = cluster.First(member => member != leader);
+        await small.KillAsync();
+        using var client = new StoreClient(leader);
+        for (var round = 0; round < Rounds; round++)
+        {
+            await client.PutAsync(Keys, valueBytes: 1, perTxn: 125);
+            await client.CompactAsync();
+        }
+
+        small.Launcher = limit.Launcher;
+        await small.LaunchAsync();
+        using var reader = new StoreClient(small);
+        await reader.AssertServedAsync();
+        Assert.DoesNotContain("applied snapshot", small.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain(Full, small.Log, StringComparison.Ordinal);
+        Assert.Equal("", await CtlAsync(leader, "alarm", "list"));
+        SmallMember.AssertSurvived(small);
+    }
+
+    [InteropFact("memory-limit", "etcdctl")]
     public async Task Stalled_snapshots_of_compacted_states_are_ended_before_the_memory_runs_out()
     {
         await using var member = new SmallMember();

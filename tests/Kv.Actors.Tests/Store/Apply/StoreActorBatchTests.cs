@@ -223,6 +223,39 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Assert.Equal([null, 2, 3, 4], previous);
     }
 
+    /// <summary>Regression: a member that caught up applied writes faster than it compacted them, and raised NOSPACE for the whole cluster.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Writes_do_not_outpace_the_compactions_between_them(bool isRecovery)
+    {
+        const int Keys = 10, Writes = 100, Rounds = 20;
+        var store = Start(stepRecords: 1, pause: TimeSpan.FromHours(1));
+        var puts = Enumerable.Range(0, Writes).Select(static i => Put($"k{i % Keys}", "v"));
+        var requests = Enumerable.Range(1, Rounds).SelectMany(round => puts.Append(Compact(round * Writes)));
+        var entries = new LogSlice([.. requests.Select(request => Entry(++_index, request, id: 0, term: 1))]);
+        store.Tell(new StoreCommand.Apply(entries, 1) { IsRecovery = isRecovery }, _others.Ref);
+        await _roots.WaitForAsync(_index).AsTask().WaitAsync(Patience);
+        await Settled(store);
+
+        Assert.InRange(_roots.Current.Kv.Stats.Records, Keys, Keys + Writes);
+        var batches = Taken().OfType<WatchHubCommand.Applied>();
+        var previous = batches.SelectMany(static batch => batch.Changes.Select(batch.Root.Previous));
+        Assert.Equal((Rounds * Writes) - Keys, previous.Count(static version => version is not null));
+    }
+
+    [Fact]
+    public async Task A_physical_compaction_is_answered_if_the_writes_of_its_batch_finish_it()
+    {
+        var store = Start(pause: TimeSpan.FromHours(1));
+        Tell(store, term: 1, Put("a", "1"), Put("a", "2"));
+        var physical = Waiting<CompactionResponse>(_waiting, Compact(3, physical: true));
+        Tell(store, [physical, Waiting<PutResponse>(_waiting, Put("a", "3")), Waiting<PutResponse>(_waiting, Put("a", "4"))]);
+
+        var answer = await physical.Answered.WaitAsync(Patience);
+        Assert.Equal((KvError.None, 3), (answer.Error, _roots.Current.Kv.FinishedCompactRevision));
+    }
+
     [Fact]
     public async Task A_compaction_without_a_pause_needs_no_time_to_pass()
     {
