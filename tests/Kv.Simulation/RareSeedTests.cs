@@ -39,5 +39,8 @@ public sealed class RareSeedTests
     [Fact]
     public void A_forced_member_continues_although_the_others_have_started_empty() => AssertPasses(20261350, SimPlan.Recovery);
 
+    [Fact]
+    public void An_idle_cluster_replaces_a_damaged_base_from_a_member_whose_clock_is_ahead() => AssertPasses(20261412, SimPlan.Backup);
+
     private static void AssertPasses(ulong seed, SimPlan plan) => Assert.Null(Record.Exception(() => SimRun.Run(seed, plan)));
 }

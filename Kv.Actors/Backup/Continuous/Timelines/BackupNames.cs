@@ -78,6 +78,17 @@ internal sealed record BaseObject(BackupPosition Position, SegmentFolder Segment
         && found.Name == name
             ? found
             : null;
+
+    /// <summary>Returns this base with a time that lists it after an existing base of the same state, whose member's clock may have been ahead.</summary>
+    public BaseObject ListedAfter(BaseObject? existing)
+    {
+        if (existing?.Position.Index != Position.Index || string.CompareOrdinal(Name, existing.Name) > 0)
+        {
+            return this;
+        }
+
+        return this with { Position = Position with { Time = existing.Position.Time + 1 } };
+    }
 }
 
 /// <summary>An object with consecutive log entries.</summary>

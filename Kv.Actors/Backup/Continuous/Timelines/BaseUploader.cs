@@ -39,8 +39,8 @@ internal sealed class BaseUploader(BackupSource source, Timeline timeline, IRead
                 file.Dispose();                                // a later checkpoint may have deleted it
             }
 
-            await WaitForLogAsync(position.Index, cancel).ConfigureAwait(false);
-            var uploaded = new BaseObject(position, _folder);
+            var tip = await WaitForLogAsync(position.Index, cancel).ConfigureAwait(false);
+            var uploaded = new BaseObject(position, _folder).ListedAfter(tip.Base);
             await UploadAsync(uploaded.Name, manifest.Bytes.Length, buffer => manifest.Bytes.CopyTo(buffer.Payload), cancel).ConfigureAwait(false);
             return _bytes;
         }
@@ -60,7 +60,7 @@ internal sealed class BaseUploader(BackupSource source, Timeline timeline, IRead
     }
 
     /// <summary>Waits until the log has reached an index. Members continue the log after the newest base, so an earlier base would leave a gap.</summary>
-    private async Task WaitForLogAsync(ulong index, CancellationToken cancel)
+    private async Task<TimelineTip> WaitForLogAsync(ulong index, CancellationToken cancel)
     {
         const int MaxWaits = 120;
         var tip = await TimelineTip.ReadAsync(timeline, await timeline.ListBasesAsync(cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
@@ -74,6 +74,8 @@ internal sealed class BaseUploader(BackupSource source, Timeline timeline, IRead
             await source.DelayAsync(source.Settings.UploadInterval / 4, cancel).ConfigureAwait(false);
             tip = await tip.RefreshAsync(timeline, cancel).ConfigureAwait(false);
         }
+
+        return tip;
     }
 
     private IEnumerable<SegmentPart> Missing(SegmentInfo segment, Dictionary<string, long> stored) =>

@@ -113,6 +113,17 @@ public class BackupRulesTests
         Assert.Equal("no route", RestoreRefusal.MessageOf(new IOException("no route"), "--to"));
     }
 
+    [Theory]
+    [InlineData(10, 7000, 7001)]
+    [InlineData(10, 5000, 5001)]
+    [InlineData(10, 4999, 5000)]
+    [InlineData(9, 7000, 5000)]
+    public void A_new_base_keeps_its_time_unless_it_would_be_listed_before_one_of_the_same_state(ulong existingIndex, long existingTime, long expected)
+    {
+        var listed = Base(10, time: 5000).ListedAfter(Base(existingIndex, existingTime));
+        Assert.Equal(Base(10, expected), listed);
+    }
+
     private static int IntervalsUntilUpload(UploadTurn turn, LogObject tail, bool canContinue) =>
         Enumerable.Range(0, 100).First(second => turn.IsMine(tail, _members, canContinue, new MonotonicTime(second * 1_000_000_000L)));
 
