@@ -52,6 +52,28 @@ public sealed class PastReadCheckerTests
         Assert.Equal("past read", Assert.Single((run with { Operations = story.Operations }).Check().Violations).Rule);
     }
 
+    [Theory]
+    [InlineData(true, 0, 5)]
+    [InlineData(false, 5, 6)]
+    public void A_read_of_the_past_decides_which_unanswered_write_produced_a_revision(bool serializable, long readAt, long headerRevision)
+    {
+        _story.Unknown(12, new KvRequest.Put("a", "lost"));
+        _story.Unknown(13, new KvRequest.Put("b", "applied"));
+        _story.Put(14, 15, "a", "4", 6);
+        var request = new KvRequest.Range("a", Revision: readAt, Serializable: serializable);
+        _story.Known(16, 17, request, new KvAnswer.Range([Key("a", "3", 2, 4, 3)], 1), headerRevision);
+        Assert.Empty(Rules());
+    }
+
+    [Fact]
+    public void A_read_of_the_past_must_show_an_unanswered_write_that_alone_explains_a_revision()
+    {
+        _story.Unknown(12, new KvRequest.Put("a", "applied"));
+        _story.Put(14, 15, "a", "4", 6);
+        Read(16, 17, 5, Key("a", "3", 2, 4, 3), "m1");
+        Assert.Equal(["not linearizable"], Rules());
+    }
+
     [Fact]
     public void The_future_cannot_be_read()
     {

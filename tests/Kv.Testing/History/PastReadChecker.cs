@@ -28,7 +28,8 @@ public static class PastReadChecker
         return found.Count > MaxViolations ? found[..MaxViolations] : found;
     }
 
-    private static long RevisionRead(Operation read) => ((KvRequest.Range)read.Request).Revision is > 0 and var revision ? revision : read.Answer!.Revision;
+    /// <summary>The revision whose state an answered range shows.</summary>
+    internal static long RevisionRead(Operation read) => ((KvRequest.Range)read.Request).Revision is > 0 and var revision ? revision : read.Answer!.Revision;
 
     private static void Compare(Operation read, KvState state, WriteOrder writes, List<Violation> found)
     {

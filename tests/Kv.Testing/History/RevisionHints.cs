@@ -9,6 +9,10 @@ namespace Kv.Testing.History;
 /// <item>A key state with mod revision r was written by revision r; a delete event at r means that r deleted the key.</item>
 /// <item>An event shows its key's previous state, so no revision in between changed the key.</item>
 /// <item>A read shows that no revision has changed the key since its mod revision, or deleted it since its create revision.</item>
+/// <item>
+/// A serializable read, or a read at a revision, shows that no write with an unknown outcome changed the key between its mod revision and the revision
+/// that was read. If an acknowledged write did, the read is at fault.
+/// </item>
 /// <item>An unfragmented watch response has all changes of its revisions in the watched range; they changed no other key in that range.</item>
 /// <item>
 /// If a watch skipped a revision, a write with an unknown outcome is assumed not to have changed the watched range in it. If an acknowledged write
@@ -23,6 +27,7 @@ public sealed class RevisionHints
 
     private readonly Dictionary<long, List<(WatchLog Watch, HashSet<string> Changed)>> _whole = [];
     private readonly Dictionary<string, SortedList<long, long>> _still = [];       // from the revision of a state to that of the next one
+    private readonly Dictionary<string, SortedList<long, long>> _stillInPast = []; // the same, according to reads of earlier states
     private readonly Dictionary<(string Key, long Created), KeyRecord> _alive = [];            // the latest state that was read of each generation
     private readonly List<(WatchLog Watch, SortedList<long, long> Spans)> _silent = [];        // between these, both seen or asked for
 
@@ -62,8 +67,13 @@ public sealed class RevisionHints
                 hints.See(shown.ModRevision, shown.Key, shown, operation);
                 if (operation.Request is KvRequest.Range { Revision: 0, Serializable: false } && shown.ModRevision > 0)
                 {
-                    hints.Still(shown.Key, shown.ModRevision, answer.Revision + 1);
+                    Still(hints._still, shown.Key, shown.ModRevision, answer.Revision + 1);
                     hints.Alive(shown);
+                }
+
+                if (operation.ReadsThePast && shown.ModRevision > 0)
+                {
+                    Still(hints._stillInPast, shown.Key, shown.ModRevision, PastReadChecker.RevisionRead(operation) + 1);
                 }
             }
         }
@@ -81,7 +91,7 @@ public sealed class RevisionHints
                 if (e.Previous is { } previous)
                 {
                     hints.See(previous.ModRevision, previous.Key, previous, watch.Name);
-                    hints.Still(previous.Key, previous.ModRevision, e.Now.ModRevision);
+                    Still(hints._still, previous.Key, previous.ModRevision, e.Now.ModRevision);
                 }
             }
 
@@ -108,12 +118,14 @@ public sealed class RevisionHints
             return false;
         }
 
-        foreach (var (key, spans) in _still)
+        if (ChangesKeyWithin(_still, before, next))
         {
-            if (IsWithin(spans, next.Revision) && before.Keys.GetValueOrDefault(key) != next.Keys.GetValueOrDefault(key))
-            {
-                return false;
-            }
+            return false;
+        }
+
+        if (operation.Fate == Fate.Unknown && ChangesKeyWithin(_stillInPast, before, next))
+        {
+            return false;
         }
 
         if (operation.Fate == Fate.Unknown && _alive.Values.Any(later => RulesOut(later, next)))
@@ -148,6 +160,20 @@ public sealed class RevisionHints
         ? $"nobody saw what revision {revision} did"
         : $"revision {revision} was seen to " + string.Join(", ", keys.OrderBy(static k => k.Key, StringComparer.Ordinal)
             .Select(static k => (k.Value.State is { } state ? $"put {state.Key}={state.Value}" : $"delete {k.Key}") + $" (by {k.Value.Source})"));
+
+    /// <summary>Whether the next revision changes a key although it lies inside one of that key's spans.</summary>
+    private static bool ChangesKeyWithin(Dictionary<string, SortedList<long, long>> spansByKey, KvState before, KvState next)
+    {
+        foreach (var (key, spans) in spansByKey)
+        {
+            if (IsWithin(spans, next.Revision) && before.Keys.GetValueOrDefault(key) != next.Keys.GetValueOrDefault(key))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     private static bool IsAll(WatchLog watch, HashSet<string> changed, KvState before, KvState next) =>
         next.In(watch.Key, watch.End).All(key => key.ModRevision != next.Revision || changed.Contains(key.Key))
@@ -213,11 +239,11 @@ public sealed class RevisionHints
         }
     }
 
-    private void Still(string key, long from, long to)
+    private static void Still(Dictionary<string, SortedList<long, long>> spansByKey, string key, long from, long to)
     {
-        if (!_still.TryGetValue(key, out var spans))
+        if (!spansByKey.TryGetValue(key, out var spans))
         {
-            _still.Add(key, spans = []);
+            spansByKey.Add(key, spans = []);
         }
 
         spans[from] = Math.Max(to, spans.GetValueOrDefault(from));
