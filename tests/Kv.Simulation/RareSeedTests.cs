@@ -42,5 +42,8 @@ public sealed class RareSeedTests
     [Fact]
     public void An_idle_cluster_replaces_a_damaged_base_from_a_member_whose_clock_is_ahead() => AssertPasses(20261412, SimPlan.Backup);
 
+    [Fact]
+    public void An_unobserved_expiry_is_found_among_many_unanswered_writes() => AssertPasses(20261669, SimPlan.Managed);
+
     private static void AssertPasses(ulong seed, SimPlan plan) => Assert.Null(Record.Exception(() => SimRun.Run(seed, plan)));
 }

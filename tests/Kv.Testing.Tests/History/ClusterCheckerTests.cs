@@ -58,6 +58,31 @@ public sealed class ClusterCheckerTests
         Assert.Empty(run.Check().Violations);
     }
 
+    [Fact]
+    public void An_unobserved_expiry_is_found_among_many_unanswered_writes()
+    {
+        var story = new Story();
+        story.Put(0, 1, "a", "1", 2, lease: 7);
+        for (var i = 0; i < 100; i++)
+        {
+            story.Unknown(2, new KvRequest.Put("b", $"{i}"));
+        }
+
+        // The lease expires at revision 3. For each unanswered put that the search tries there, it repeats all of these.
+        for (var i = 0; i < 100; i++)
+        {
+            story.Put(70 + i, 70.5 + i, "c", "1", 4 + i);
+        }
+
+        var lease = new LeaseLog(7, new LeaseCall("c", At(0), At(0.5), LeaseAnswer.Alive, TimeSpan.FromSeconds(60)));
+        var member = new MemberState("m1", 103, [Key("c", "1", 4, 103, 100)], 103, -1, 0xabc);
+        var run = new RunHistory { Operations = story.Operations, Leases = [lease], Members = [member], MaxSteps = 2000 };
+        Assert.Empty(run.Check().Violations);
+
+        var withoutAcknowledgedWrites = run with { Members = [member with { Keys = [] }] };
+        Assert.Equal(ClusterChecker.StateRule, Assert.Single(withoutAcknowledgedWrites.Check().Violations).Rule);
+    }
+
     private static IEnumerable<string> Rules(params MemberState[] members)
     {
         var story = new Story();

@@ -17,7 +17,12 @@ public static class LinearizabilityChecker
     /// <param name="initial">The state at the start of the history; an empty store by default.</param>
     /// <param name="maxSteps">Number of steps after which the search gives up.</param>
     public static LinearizabilityResult Check(
-        IReadOnlyList<Operation> history, IReadOnlyList<WatchLog>? watches = null, KvState? initial = null, long maxSteps = DefaultMaxSteps)
+        IReadOnlyList<Operation> history, IReadOnlyList<WatchLog>? watches = null, KvState? initial = null, long maxSteps = DefaultMaxSteps) =>
+        Check(history, watches, initial, maxSteps, prefersExpiries: false);
+
+    /// <summary>Checks a history, with a choice of <see cref="LinearizabilitySearch.PrefersExpiries"/>.</summary>
+    internal static LinearizabilityResult Check(
+        IReadOnlyList<Operation> history, IReadOnlyList<WatchLog>? watches, KvState? initial, long maxSteps, bool prefersExpiries)
     {
         Operation[] relevant = [.. history.Where(static o => o.Fate != Fate.Failed && !o.ReadsThePast && (o.Fate == Fate.Answered || o.Request.MayWrite))];
         var revisions = relevant.Any(static o => o.Answer is { Revision: > 0 });
@@ -27,7 +32,7 @@ public static class LinearizabilityChecker
             var hints = RevisionHints.From(history, watches ?? []);
             return hints.Conflict is { } conflict
                 ? new LinearizabilityResult(Verdict.NotLinearizable, [], conflict, 0)
-                : new LinearizabilitySearch(model, initial ?? KvState.Empty, relevant, hints, maxSteps).Run();
+                : new LinearizabilitySearch(model, initial ?? KvState.Empty, relevant, hints, maxSteps) { PrefersExpiries = prefersExpiries }.Run();
         }
 
         var none = RevisionHints.From([], []);

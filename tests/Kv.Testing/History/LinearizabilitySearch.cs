@@ -49,6 +49,9 @@ internal sealed class LinearizabilitySearch
         (_next, _previous) = Link(_known);
     }
 
+    /// <summary>Whether the expiry of a lease is tried before the clients' requests. This changes which order is found first, not which are valid.</summary>
+    public bool PrefersExpiries { get; init; }
+
     private readonly record struct Taken(int Index, bool IsUnknown, KvState Before);
 
     private sealed record Choice(int Depth, List<(int Index, bool IsUnknown, KvState Next)> Candidates)
@@ -153,9 +156,12 @@ internal sealed class LinearizabilitySearch
                 found.Add((i, true, next));
             }
         }
-        // Prefer the clients' requests: an expiry is assumed only if nothing else explains the revision.
-        return found.Count < 2 ? found : [.. found.OrderBy(c => c.Item2 && _unknown[c.Item1].Request is KvRequest.Revoke { Expired: true })];
+
+        // By default, an expiry is assumed only if nothing else explains the revision.
+        return found.Count < 2 ? found : [.. found.OrderBy(c => IsExpiry(c.Item1, c.Item2) != PrefersExpiries)];
     }
+
+    private bool IsExpiry(int index, bool isUnknown) => isUnknown && _unknown[index].Request is KvRequest.Revoke { Expired: true };
 
     /// <summary>The lowest ceiling of the operations that are called after a point of the list. None of them has been chosen.</summary>
     private long CeilingOfCallsAfter(int node)

@@ -42,14 +42,26 @@ public sealed record RunHistory
     /// <summary>Runs all checks. Most of them need the order of writes, so they run only if the history is linearizable.</summary>
     /// <remarks>
     /// An unobserved revision may have two explanations, such as an unanswered write or the expiry of a lease. If the members' final state
-    /// contradicts the first explanation, the search is repeated with that state as a last read.
+    /// contradicts the first explanation, the search is repeated with that state as a last read. That read rules out a wrong choice only at the
+    /// end of the history, so the search may give up before it has backtracked far enough. A third search therefore tries expiries first.
     /// </remarks>
     public CheckResult Check()
     {
         Operation[] history = [.. Operations, .. Leases.Select(static l => l.Expiry())];
         var result = CheckAll(history);
-        return result.Violations.Any(static violation => violation.Rule == ClusterChecker.StateRule)
-            && CheckAll(history, LastRead(history, Members[0])) is { Ok: true } better ? better : result;
+        if (!result.Violations.Any(static violation => violation.Rule == ClusterChecker.StateRule))
+        {
+            return result;
+        }
+
+        var lastRead = LastRead(history, Members[0]);
+        var repeated = CheckAll(history, lastRead);
+        if (repeated.Order.Verdict == Verdict.Undecided)
+        {
+            repeated = CheckAll(history, lastRead, prefersExpiries: true);
+        }
+
+        return repeated.Ok ? repeated : result;
     }
 
     private static Operation LastRead(Operation[] history, MemberState member)
@@ -63,9 +75,10 @@ public sealed record RunHistory
 
     /// <param name="history">All operations.</param>
     /// <param name="lastRead">An additional read that is used only to find the order; its time says nothing about when a lease expired.</param>
-    private CheckResult CheckAll(Operation[] history, Operation? lastRead = null)
+    /// <param name="prefersExpiries">Whether the search tries expiries before unanswered writes.</param>
+    private CheckResult CheckAll(Operation[] history, Operation? lastRead = null, bool prefersExpiries = false)
     {
-        var checkedOrder = LinearizabilityChecker.Check(lastRead is null ? history : [.. history, lastRead], Watches, Initial, MaxSteps);
+        var checkedOrder = LinearizabilityChecker.Check(lastRead is null ? history : [.. history, lastRead], Watches, Initial, MaxSteps, prefersExpiries);
         if (!checkedOrder.Ok)
         {
             return new CheckResult(
