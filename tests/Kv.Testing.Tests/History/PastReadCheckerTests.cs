@@ -71,7 +71,7 @@ public sealed class PastReadCheckerTests
         _story.Unknown(12, new KvRequest.Put("a", "applied"));
         _story.Put(14, 15, "a", "4", 6);
         Read(16, 17, 5, Key("a", "3", 2, 4, 3), "m1");
-        Assert.Equal(["not linearizable"], Rules());
+        Assert.Equal(["past read"], Rules());
     }
 
     [Fact]

@@ -4,7 +4,7 @@ namespace Kv.Testing.History;
 /// <remarks>
 /// If the answers have revisions, one search covers the whole store; it is nearly linear, because the revisions order the writes. Otherwise keys are
 /// independent registers, and each group of keys that operations connect is searched separately. Failed operations, reads with an unknown outcome and
-/// reads of earlier states (see <see cref="PastReadChecker"/>) are left out.
+/// reads of earlier states (see <see cref="PastReadChecker"/>) are left out of the order, but the latter narrow the search.
 /// </remarks>
 public static class LinearizabilityChecker
 {
@@ -30,9 +30,20 @@ public static class LinearizabilityChecker
         if (revisions)
         {
             var hints = RevisionHints.From(history, watches ?? []);
-            return hints.Conflict is { } conflict
-                ? new LinearizabilityResult(Verdict.NotLinearizable, [], conflict, 0)
-                : new LinearizabilitySearch(model, initial ?? KvState.Empty, relevant, hints, maxSteps) { PrefersExpiries = prefersExpiries }.Run();
+            if (hints.Conflict is { } conflict)
+            {
+                return new LinearizabilityResult(Verdict.NotLinearizable, [], conflict, 0);
+            }
+
+            var narrowed = Search(hints);
+            if (narrowed.Verdict != Verdict.NotLinearizable || !hints.RemoveSpansOfPastReads())
+            {
+                return narrowed;
+            }
+
+            // If a wrong read of an earlier state has ruled out every order, PastReadChecker needs an order to report that read.
+            var widened = Search(hints);
+            return widened.Ok ? widened : narrowed;
         }
 
         var none = RevisionHints.From([], []);
@@ -50,5 +61,8 @@ public static class LinearizabilityChecker
         }
 
         return new LinearizabilityResult(Verdict.Linearizable, order, "", steps);
+
+        LinearizabilityResult Search(RevisionHints hints) =>
+            new LinearizabilitySearch(model, initial ?? KvState.Empty, relevant, hints, maxSteps) { PrefersExpiries = prefersExpiries }.Run();
     }
 }

@@ -11,7 +11,7 @@ namespace Kv.Testing.History;
 /// <item>A read shows that no revision has changed the key since its mod revision, or deleted it since its create revision.</item>
 /// <item>
 /// A serializable read, or a read at a revision, shows that no write with an unknown outcome changed the key between its mod revision and the revision
-/// that was read. If an acknowledged write did, the read is at fault.
+/// that was read.
 /// </item>
 /// <item>An unfragmented watch response has all changes of its revisions in the watched range; they changed no other key in that range.</item>
 /// <item>
@@ -104,6 +104,14 @@ public sealed class RevisionHints
 
     /// <summary>The acknowledged write that produced a revision, if it is known.</summary>
     public Operation? OwnerOf(long revision) => _owners.GetValueOrDefault(revision);
+
+    /// <summary>Removes the hint that a key which a read of an earlier state shows did not change. Returns whether there was such a key.</summary>
+    internal bool RemoveSpansOfPastReads()
+    {
+        var hadSpans = _stillInPast.Count > 0;
+        _stillInPast.Clear();
+        return hadSpans;
+    }
 
     /// <summary>Whether the observations allow an operation to have produced the next state.</summary>
     public bool Allow(Operation operation, KvState before, KvState next)
