@@ -83,6 +83,41 @@ public sealed class ClusterCheckerTests
         Assert.Equal(ClusterChecker.StateRule, Assert.Single(withoutAcknowledgedWrites.Check().Violations).Rule);
     }
 
+    [Fact]
+    public void The_final_state_decides_a_history_on_which_the_first_search_gives_up()
+    {
+        var story = new Story();
+        story.Put(0, 1, "a", "1", 2);
+
+        // Any three of these explain revisions 3 to 5, and none of them writes after revision 6.
+        string[] applied = ["d0", "d1", "d2"];
+        var lost = Enumerable.Range(0, 30).Select(static i => $"lost{i}");
+        foreach (var key in lost.Concat(applied))
+        {
+            story.Unknown(2, new KvRequest.Txn([new KvCompare("c", CompareOf.Version, 0)], [new KvRequest.Put(key, "x")], []));
+        }
+
+        story.Put(4, 5, "c", "1", 6);
+
+        // Only the right three let revision 7 leave the key that the read shows unchanged.
+        KvCompare[] allApplied = [.. applied.Select(static key => new KvCompare(key, CompareOf.Version, 1))];
+        story.Unknown(6, new KvRequest.Txn(allApplied, [new KvRequest.Put("e", "1")], [new KvRequest.Put("a", "2")]));
+        story.Known(7, 8, new KvRequest.Range("a", Serializable: true), new KvAnswer.Range([Key("a", "1", 2, 2, 1)], 1), 7);
+        story.Put(9, 10, "z", "1", 8);
+
+        var run = new RunHistory { Operations = story.Operations, MaxSteps = 2000 };
+        Assert.Equal(Verdict.Undecided, run.Check().Order.Verdict);
+
+        var created = applied.Select(static (key, i) => Key(key, "x", 3 + i, 3 + i, 1));
+        KeyRecord[] keys = [Key("a", "1", 2, 2, 1), Key("c", "1", 6, 6, 1), .. created, Key("e", "1", 7, 7, 1), Key("z", "1", 8, 8, 1)];
+        var member = new MemberState("m1", 8, keys, 8, -1, 0xabc);
+        var withFinalState = run with { Members = [member] };
+        Assert.Empty(withFinalState.Check().Violations);
+
+        var withoutAcknowledgedWrite = run with { Members = [member with { Keys = keys[..^1] }] };
+        Assert.False(withoutAcknowledgedWrite.Check().Ok);
+    }
+
     private static IEnumerable<string> Rules(params MemberState[] members)
     {
         var story = new Story();

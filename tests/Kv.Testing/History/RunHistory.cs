@@ -42,14 +42,16 @@ public sealed record RunHistory
     /// <summary>Runs all checks. Most of them need the order of writes, so they run only if the history is linearizable.</summary>
     /// <remarks>
     /// An unobserved revision may have two explanations, such as an unanswered write or the expiry of a lease. If the members' final state
-    /// contradicts the first explanation, the search is repeated with that state as a last read. That read rules out a wrong choice only at the
-    /// end of the history, so the search may give up before it has backtracked far enough. A third search therefore tries expiries first.
+    /// contradicts the first explanation, or the search gives up, it is repeated with that state as a last read. That read rules out a wrong choice
+    /// only at the end of the history, so the search may give up before it has backtracked far enough. A third search therefore tries expiries first.
     /// </remarks>
     public CheckResult Check()
     {
         Operation[] history = [.. Operations, .. Leases.Select(static l => l.Expiry())];
         var result = CheckAll(history);
-        if (!result.Violations.Any(static violation => violation.Rule == ClusterChecker.StateRule))
+        var contradictsMembers = result.Violations.Any(static violation => violation.Rule == ClusterChecker.StateRule);
+        var membersMayDecide = result.Order.Verdict == Verdict.Undecided && Members.Count > 0;
+        if (!contradictsMembers && !membersMayDecide)
         {
             return result;
         }
