@@ -3,6 +3,9 @@ using System.Runtime.InteropServices;
 namespace Kv.Persistence.Threading;
 
 /// <summary>Lowers a thread's priority, so that it yields to the store's threads when the processors are busy.</summary>
+/// <remarks>
+/// Nice 19 and Linux's idle policy are too low: another busy process can starve such a thread for a second, and a garbage collection waits for it.
+/// </remarks>
 public static partial class LowPriority
 {
     private const int ThisThread = 0, Nice = 10;               // about a tenth of the CPU share of a thread with normal priority

@@ -4,6 +4,7 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Dispatch;
 
 /// <summary>Limits how many busy actors run at the same time while the store has requests. The others wait in order of arrival.</summary>
+/// <remarks>The limit is fixed. Deriving it from the kernel's preemption counts needs thresholds for each machine, and starves busy actors.</remarks>
 /// <typeparam name="T">The type that identifies an actor.</typeparam>
 /// <param name="limit">The number of busy actors that may run at the same time.</param>
 /// <param name="idleAfter">The limit is lifted once the store has had no request for this long.</param>

@@ -40,6 +40,7 @@ internal sealed class FairShare
     }
 
     /// <summary>The running weight at which a tenant's next request waits, while other tenants are active.</summary>
+    /// <remarks>With 2 ms, a quiet tenant gains nothing, and a tenant with 10 clients gets only 28 % of the time beside one with 1,000.</remarks>
     public static TimeSpan SharedWindow { get; } = TimeSpan.FromMilliseconds(3);
 
     public IEnumerable<TenantQueue> Queues => _queues.Values;

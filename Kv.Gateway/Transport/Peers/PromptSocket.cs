@@ -7,6 +7,7 @@ namespace Kv.Gateway.Peers;
 /// <remarks>
 /// Only for short work that never blocks, because all other sockets wait meanwhile. .NET has an environment variable that does this for all sockets, and a
 /// non-public setter for one socket, which it keeps for external callers. If a later .NET removes the setter, the thread pool runs the completions.
+/// Client sockets do not use it: <c>put-1</c> would gain 5 %, but one long request would block every connection on its thread, including the peers'.
 /// </remarks>
 internal static class PromptSocket
 {

@@ -91,7 +91,8 @@ internal sealed class TlsHandshake(
                     ServerCertificateContext = certificates.Own,
                     ClientCertificateRequired = certificates.Settings.IsMutual,
                     CertificateChainPolicy = certificates.Settings.IsMutual ? ServerCertificate.UnverifiedPolicy() : null,
-                    AllowTlsResume = !certificates.Settings.IsMutual,      // a certificate is checked at each connection
+                    // A client certificate is checked at each connection. With session tickets, a new connection would also take 1.3 times the CPU.
+                    AllowTlsResume = !certificates.Settings.IsMutual,
                     EnabledSslProtocols = certificates.Settings.Versions,
                     CipherSuitesPolicy = _suites,
                     ApplicationProtocols = [.. protocols],
