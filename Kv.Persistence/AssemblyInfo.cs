@@ -6,4 +6,5 @@ using System.Runtime.CompilerServices;
 [assembly: InternalsVisibleTo("Kv.Gateway.Tests")]
 [assembly: InternalsVisibleTo("Kv.Persistence.Tests")]
 [assembly: InternalsVisibleTo("Kv.Simulation")]
+[assembly: InternalsVisibleTo("Kv.Simulation.Tests")]
 [assembly: InternalsVisibleTo("Kv.Testing")]

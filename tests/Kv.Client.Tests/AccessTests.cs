@@ -10,7 +10,7 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 /// <summary>Tests users and certificates.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class AccessTests
 {
     [Theory, EachServer]

@@ -8,7 +8,7 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 /// <summary>Runs each example as a reader would, and expects the output that its page describes.</summary>
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class ExamplesTests(SharedServers servers)
 {
     [Theory, EachServer]

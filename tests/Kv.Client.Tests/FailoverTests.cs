@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Client.Tests;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class FailoverTests(SharedServers servers)
 {
     [Theory, EachServer]

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Client.Tests;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class KvClientTests(SharedServers servers)
 {
     [Theory, EachServer]

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Client.Tests;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class KvLeaseTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

@@ -7,7 +7,7 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 /// <summary>Checks the contents of the packages. <see cref="PublicApiTests"/> checks their public API.</summary>
-[SystemTier]
+[SystemTier(Suite.Packages)]
 public sealed class PackageTests(SharedServers servers)
 {
     [Theory]

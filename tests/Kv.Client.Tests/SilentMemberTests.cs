@@ -14,8 +14,7 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 /// <summary>The client leaves a member that stops answering without closing its connections.</summary>
-[SystemTier]
-[Timed]
+[SystemTier(Suite.Timing)]
 public sealed class SilentMemberTests
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
@@ -70,8 +69,7 @@ public sealed class SilentMemberTests
     }
 
     /// <summary>The long cases mostly wait, so each has a class, which can run beside the others.</summary>
-    [SystemTier]
-    [Timed]
+    [SystemTier(Suite.Timing)]
     public sealed class PausedLeader
     {
         [Fact]
@@ -80,8 +78,7 @@ public sealed class SilentMemberTests
     }
 
     /// <inheritdoc cref="PausedLeader"/>
-    [SystemTier]
-    [Timed]
+    [SystemTier(Suite.Timing)]
     public sealed class PausedLeaderOfEtcd
     {
         [Fact]
@@ -90,8 +87,7 @@ public sealed class SilentMemberTests
     }
 
     /// <inheritdoc cref="PausedLeader"/>
-    [SystemTier]
-    [Timed]
+    [SystemTier(Suite.Timing)]
     public sealed class IsolatedLeader
     {
         [Theory, EachServer]

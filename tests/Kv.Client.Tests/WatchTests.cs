@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Client.Tests;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class WatchTests(SharedServers servers)
 {
     [Theory, EachServer]

@@ -21,7 +21,7 @@ namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests the members' Akka cluster with real processes. The test process joins it without being a member of the store.</summary>
 [Heavy]
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class ClusterTests(ITestOutputHelper output)
 {
     [Fact]

@@ -6,7 +6,7 @@ using Xunit;
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests etcdctl with the applications of <see cref="HostingTests"/> and <see cref="MappedServicesTests"/>.</summary>
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class EmbeddedEtcdctlTests
 {
     public EmbeddedEtcdctlTests() => Prerequisites.Require("etcdctl");

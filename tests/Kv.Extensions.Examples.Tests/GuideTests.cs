@@ -10,7 +10,7 @@ namespace Kv.Extensions.Examples.Tests;
 /// <summary>Follows docs/guides/extensions.md as a newcomer does: each command and each file, in an empty folder.</summary>
 /// <remarks>The packages and the server come from the existing build, so the tool is not installed. The ports are free ports.</remarks>
 [Heavy]
-[SystemTier]
+[SystemTier(Suite.Packages)]
 public sealed partial class GuideTests : IDisposable
 {
     private readonly ReleaseFolder _folder = new();

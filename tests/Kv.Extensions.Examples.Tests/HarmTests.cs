@@ -5,7 +5,7 @@ using Xunit;
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests that a real process survives misbehaving extensions and names them in its log.</summary>
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class HarmTests
 {
     [Fact]

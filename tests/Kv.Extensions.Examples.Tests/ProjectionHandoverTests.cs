@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class ProjectionHandoverTests
 {
     [Fact]

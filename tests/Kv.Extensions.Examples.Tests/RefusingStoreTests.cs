@@ -16,7 +16,7 @@ using Xunit;
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests <c>WithKvCluster</c> against a store that refuses the nodes' requests.</summary>
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class RefusingStoreTests
 {
     private static readonly KvRange _nodes = KvRange.Prefix("akka/nodes/");

@@ -6,7 +6,7 @@ using Xunit;
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Starts a cluster on data written by release 0.1.0. <c>tests/Kv.Interop/DataFormats/make-repaired</c> generates the data.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class ReleasedClusterTests
 {
     [Fact]

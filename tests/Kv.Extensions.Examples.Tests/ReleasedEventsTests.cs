@@ -8,7 +8,7 @@ namespace Kv.Extensions.Examples.Tests;
 /// <summary>
 /// Starts members on data written by the first release with an extension. <c>tests/Kv.Interop/DataFormats/make-extension</c> generates the data.
 /// </summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class ReleasedEventsTests
 {
     [Theory]

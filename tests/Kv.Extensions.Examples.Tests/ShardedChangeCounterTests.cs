@@ -11,7 +11,7 @@ using Xunit;
 namespace Kv.Extensions.Examples.Tests;
 
 [Heavy]
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public class ShardedChangeCounterTests : KvExtensionTest
 {
     /// <summary>A key's version is the number of its puts, so it gives the expected count.</summary>

@@ -15,7 +15,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests <c>WithKvCluster</c> against a member that has no Akka cluster.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class SharedStoreTests
 {
     [Fact]

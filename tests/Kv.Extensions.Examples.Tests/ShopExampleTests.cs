@@ -10,7 +10,7 @@ namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Runs the shopping cart example as its README describes, pauses one of its processes for a few seconds, and kills another.</summary>
 [Heavy]
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed partial class ShopExampleTests
 {
     [GeneratedRegex(@"<tr><td>2<td>(?<process>\d+|ended)<td>(?<carts>\d+)<td>")]

@@ -12,7 +12,7 @@ namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests <c>dotnet new kvactors-akka</c>. This project also compiles the template's actors and runs its test.</summary>
 [Heavy]
-[SystemTier]
+[SystemTier(Suite.Packages)]
 public sealed class TemplateTests : IDisposable
 {
     private const string PrivateTemplates = "--debug:custom-hive \"$PWD/templates\"";

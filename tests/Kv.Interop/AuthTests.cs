@@ -1,11 +1,13 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests users, roles and permissions with real clients, and in databases that are moved between etcd and this service.</summary>
+[SystemTier(Suite.Core)]
 public sealed partial class AuthTests : IDisposable
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };

@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests <c>kvactors backups</c> on the files of a real member.</summary>
+[SystemTier(Suite.Core)]
 public sealed class BackupsCommandTests
 {
     [Fact]

@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests which packages go into the image, with apt and a small repository in a folder.</summary>
+[SystemTier(Suite.Packages)]
 public sealed class BasePackagesTests : IDisposable
 {
     private const string Common = "base-files busybox ca-certificates etcd-client libc6 libgcc-s1";

@@ -12,6 +12,7 @@ namespace Kv.Interop;
 /// Debian has no etcdutl, so the test modifies the snapshot as etcdutl 3.5.30 does and restores it with the older etcdctl. The expected answers come
 /// from an etcd 3.5.30 that was started on the same data.
 /// </remarks>
+[SystemTier(Suite.Core)]
 public sealed class BumpedRestoreTests : IDisposable
 {
     private const long Bump = 10_000;

@@ -8,6 +8,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>Runs Debian's etcdctl against three real processes: an operator's tasks, and failures.</summary>
+[SystemTier(Suite.Core)]
 public sealed class ClusterTests : IAsyncLifetime
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };

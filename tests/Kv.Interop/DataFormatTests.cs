@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Kv.Interop.Tenants;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -7,6 +8,7 @@ namespace Kv.Interop;
 
 /// <summary>Opens data directories written by released builds, and compares their contents with the answers that those builds gave.</summary>
 /// <remarks><c>DataFormats/make</c> writes them, a folder for each format.</remarks>
+[SystemTier(Suite.Core)]
 public sealed class DataFormatTests
 {
     private const string Compacted = "40";

@@ -1,12 +1,14 @@
 using System.Globalization;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests that members find each other through a real etcd.</summary>
+[SystemTier(Suite.Programs)]
 public sealed class DiscoveryTests : IDisposable
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };

@@ -12,6 +12,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>.NET's dotnet-etcd over TLS, as administrator and as a user.</summary>
+[SystemTier(Suite.Core)]
 public sealed class DotnetEtcdTests : IDisposable
 {
     private const string Denied = "etcdserver: permission denied";

@@ -1,10 +1,12 @@
 using System.Text.Json;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Runs the usual commands of Debian's etcdctl against the real process.</summary>
+[SystemTier(Suite.Core)]
 public sealed class EtcdctlTests : IAsyncLifetime
 {
     private KvServer _server = null!;

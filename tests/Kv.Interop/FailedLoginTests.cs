@@ -8,6 +8,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>Every port that takes a password logs a wrong one in the same way.</summary>
+[SystemTier(Suite.Core)]
 public sealed class FailedLoginTests
 {
     [Fact]

@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests directories of etcd 3.4 after a restore, which leaves the members of the saved cluster in the database.</summary>
+[SystemTier(Suite.Core)]
 public sealed class FormerMembersTests
 {
     [InteropFact("etcdctl", "etcd")]

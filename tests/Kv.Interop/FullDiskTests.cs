@@ -7,6 +7,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>Follows the manual's procedure for a full disk, with a real member on a small file system.</summary>
+[SystemTier(Suite.Core)]
 public sealed partial class FullDiskTests : IDisposable
 {
     private const int Megabyte = 1 << 20, OldKeys = 12, NewKeys = 5;

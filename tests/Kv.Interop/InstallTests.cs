@@ -1,11 +1,13 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Runs the commands of each installation method in docs/operating/install.md, with packages made from the existing build.</summary>
+[SystemTier(Suite.Packages)]
 public sealed partial class InstallTests : IDisposable
 {
     private const string Version = "0.3.0", Next = "0.4.0";

@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests the JSON API with curl, and its locks and elections together with those of etcdctl.</summary>
+[SystemTier(Suite.Core)]
 public sealed class JsonTests : IAsyncLifetime
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };

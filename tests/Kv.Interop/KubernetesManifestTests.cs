@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
 using Xunit;
@@ -15,6 +16,7 @@ namespace Kv.Interop;
 
 /// <summary>The manifest and the commands of docs/operating/kubernetes.md, under the real StatefulSet and disruption controllers.</summary>
 [Heavy]
+[SystemTier(Suite.Kubernetes)]
 public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : IDisposable
 {
     private const int Writers = 20, WritesEachSecond = 50;

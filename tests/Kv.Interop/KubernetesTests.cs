@@ -11,6 +11,7 @@ namespace Kv.Interop;
 /// A Kubernetes control plane keeps its objects in this service, over TLS with client certificates and with the flags that kubeadm gives etcd.
 /// </summary>
 [Heavy]
+[SystemTier(Suite.Kubernetes)]
 public sealed partial class KubernetesTests : IDisposable
 {
     private const string Work = "/api/v1/namespaces/work", Maps = $"{Work}/configmaps", Many = $"{Maps}?labelSelector=many",

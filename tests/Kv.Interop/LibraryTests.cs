@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Runs client libraries of other languages against the real process; their scripts are in Clients/.</summary>
+[SystemTier(Suite.Core)]
 public sealed class LibraryTests
 {
     [InteropFact("python:etcd3")]

@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests a single real member that has lost a value of which there is no other copy.</summary>
+[SystemTier(Suite.Core)]
 public sealed class LostValueTests : IDisposable
 {
     private const string Lost = "the value of an old revision is damaged";

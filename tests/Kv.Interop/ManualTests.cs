@@ -1,10 +1,12 @@
 using System.Text.RegularExpressions;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Runs commands from the manual unchanged. <see cref="TlsTests"/> and <see cref="AuthTests"/> cover certificates and users.</summary>
+[SystemTier(Suite.Operations)]
 public sealed partial class ManualTests
 {
     [InteropFact("etcdctl")]

@@ -6,6 +6,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>Tests three real processes that are started one after another, and the start of a copy of one member.</summary>
+[SystemTier(Suite.Core)]
 public sealed class MemberStartTests : IAsyncLifetime
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };

@@ -13,6 +13,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>Tests the alerts and the dashboard of <c>build/monitoring</c> in a real Prometheus, by causing the fault behind each alert.</summary>
+[SystemTier(Suite.Programs)]
 public sealed partial class MetricsAlertTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-alerts-").FullName;

@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Runs the clients of nghttp2, the library under Node, Envoy and curl, against the real process.</summary>
+[SystemTier(Suite.Programs)]
 public sealed class NghttpTests
 {
     /// <summary>With a header table size of 0, nghttp2 closes the connection unless the next header block has the size update.</summary>

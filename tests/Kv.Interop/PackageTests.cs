@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
 using Xunit;
@@ -8,6 +9,7 @@ namespace Kv.Interop;
 /// <summary>Runs the .NET commands in docs/operating/install.md outside the checkout, with packages made from the existing build.</summary>
 /// <remarks>NuGet reads its settings from the home folder, so the test uses its own home folder without network sources.</remarks>
 [Heavy]
+[SystemTier(Suite.Packages)]
 public sealed class PackageTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-packages-").FullName;

@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Runs two PostgreSQL servers under Debian's Patroni, with this service as its <c>etcd3</c> store.</summary>
+[SystemTier(Suite.Programs)]
 public sealed class PatroniTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-patroni-").FullName;

@@ -1,10 +1,12 @@
 using Kv.Interop.ZooKeeper;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Settings that operators bring along from ZooKeeper and Consul take effect, or are reported.</summary>
+[SystemTier(Suite.Operations)]
 public sealed class ProtocolSettingsTests : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();

@@ -9,6 +9,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>Sends the same random requests to etcd and to this service, and compares the answers, the errors and the resulting history.</summary>
+[SystemTier(Suite.Core)]
 public sealed partial class RandomCallsTests
 {
     private static readonly int _steps = TestLength.Of(400, 1000);

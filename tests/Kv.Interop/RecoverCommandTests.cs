@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests <c>kvactors recover</c> on the directories of killed members.</summary>
+[SystemTier(Suite.Core)]
 public sealed class RecoverCommandTests
 {
     [InteropFact("etcdctl")]

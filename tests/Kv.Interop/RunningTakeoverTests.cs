@@ -11,6 +11,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>Tests taking over from a real etcd while its clients write. No acknowledged write may be lost, despite failures during the takeover.</summary>
+[SystemTier(Suite.Core)]
 public sealed class RunningTakeoverTests : IDisposable
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };

@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Saves the data directory of a stopped member as a snapshot, and restores it with etcd's tool.</summary>
+[SystemTier(Suite.Core)]
 public sealed class SavedSnapshotTests
 {
     [InteropFact("etcdctl")]

@@ -1,10 +1,12 @@
 using System.Text.RegularExpressions;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests real members whose values are only in segments: their snapshots and backups, and what happens when a segment is damaged.</summary>
+[SystemTier(Suite.Core)]
 public sealed partial class SegmentFileTests : IDisposable
 {
     private const string AllKeys = "new\nin the second checkpoint\nold\nin both checkpoints\n";

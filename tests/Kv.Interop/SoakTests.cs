@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests the soak tier's script, with a stand-in for <c>dotnet</c> that records its calls, and the workflow that calls it.</summary>
+[SystemTier(Suite.Programs)]
 public sealed class SoakTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-soak-").FullName;

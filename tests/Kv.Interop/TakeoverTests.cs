@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using System.Text.Json;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>Tests data directories of a real etcd: taken over completely, or refused and left unchanged.</summary>
+[SystemTier(Suite.Core)]
 public sealed class TakeoverTests : IDisposable
 {
     private static readonly Dictionary<string, string> Api3 = new() { ["ETCDCTL_API"] = "3" };

@@ -6,6 +6,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>Tests real clients over TLS with certificates, and the manual's commands for setting up TLS.</summary>
+[SystemTier(Suite.Core)]
 public sealed partial class TlsTests : IDisposable
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -14,6 +15,7 @@ namespace Kv.Interop;
 ///  a text block              expects these lines; "..." skips lines, and &lt;name&gt; matches any text
 ///  a URL in angle brackets   requests it
 /// </code></remarks>
+[SystemTier(Suite.Operations)]
 public sealed partial class TutorialTests : IAsyncDisposable
 {
     private const string StartCommand = "kvactors --try-cluster 3";

@@ -6,6 +6,7 @@ using Xunit;
 namespace Kv.Interop;
 
 /// <summary>Tests <c>kvactors undo</c> against a real member.</summary>
+[SystemTier(Suite.Core)]
 public sealed class UndoCommandTests
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };

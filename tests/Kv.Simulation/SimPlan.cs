@@ -69,7 +69,7 @@ internal enum FaultKinds
 
     /// <summary>
     /// Restores, forced new clusters and lost volumes, on clusters with a past. Not among <see cref="All"/>, and not combined with other kinds: such a run has
-    /// several histories, and its own faults and checks (<see cref="RecoveryRun"/>).
+    /// several histories, and its own faults and checks (<c>RecoveryRun</c>).
     /// </summary>
     Recovery = 8192,
 

@@ -10,7 +10,6 @@ using Kv.Simulation.ContinuousBackups;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Recovery;
-using Kv.Simulation.ZooKeeper;
 
 namespace Kv.Simulation;
 
@@ -111,7 +110,7 @@ internal sealed class SimWorld
     public SimBucket? Bucket { get; set; }
 
     /// <summary>ZooKeeper's protocol and its clients; null while it is off.</summary>
-    public ZooScenario? ZooKeeper { get; set; }
+    public IProtocolScenario? ZooKeeper { get; set; }
 
     /// <summary>Checks what users are shown; null while auth is off.</summary>
     public PermissionChecker? Permissions { get; set; }

@@ -7,6 +7,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 namespace Kv.Testing;
 
 /// <summary>Converts the store's results to the protobuf messages that clients receive.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Answers
 {
     /// <summary>Reads a range.</summary>

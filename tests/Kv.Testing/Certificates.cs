@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Kv.Testing;
 
 /// <summary>Creates a certificate authority (CA) and certificates as PEM files in a temporary directory.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Certificates : IDisposable
 {
     private readonly ECDsa _secret = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -11,6 +11,7 @@ namespace Kv.Testing;
 /// Uses the client API's messages, so any implementation can be compared with it. Headers contain only the revision. Keys are stored as Latin-1
 /// strings and compared by ordinal, which equals their byte order.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NaiveStore
 {
     private readonly List<SortedDictionary<string, KeyValue>> _states = [Empty(), Empty()];      // by main revision
@@ -369,6 +370,7 @@ public sealed class NaiveStore
 /// <param name="Main">Main revision.</param>
 /// <param name="Sub">Position inside the transaction.</param>
 /// <param name="Put">The value that was put; null for a delete.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NaiveRecord(string Key, long Main, int Sub, KeyValue? Put)
 {
     /// <summary>A delete.</summary>

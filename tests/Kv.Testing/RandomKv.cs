@@ -5,6 +5,7 @@ namespace Kv.Testing;
 
 /// <summary>Generates random requests over a few keys, so that they interact. The same seed gives the same requests.</summary>
 /// <param name="seed">Printed by every test that uses it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomKv(int seed)
 {
     private static readonly byte[] Alphabet = [0, (byte)'a', (byte)'b', (byte)'c', 255];

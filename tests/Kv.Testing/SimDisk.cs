@@ -3,6 +3,7 @@ using Kv.Persistence.Io;
 namespace Kv.Testing;
 
 /// <summary>Thrown when the simulated machine crashes during a file operation, and by all later ones until <see cref="SimDisk.Crash"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimCrashException() : IOException("the simulated machine has crashed");
 
 /// <summary>A disk in memory that loses unsynced data in a crash, tears writes, and fails on demand. Its random numbers come from the seed.</summary>
@@ -12,6 +13,7 @@ public sealed class SimCrashException() : IOException("the simulated machine has
 /// bytes or 4 KiB) of the writes, and a prefix of each directory's changes. Modifying operations are counted, so that a test can inject a crash or a
 /// failure at each in turn. <see cref="Copy"/> simulates disk images and backups. The class is thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
 {
     private readonly Lock _lock = new();

@@ -3,6 +3,7 @@ namespace Kv.Testing;
 /// <summary>A copy of a directory of a <see cref="SimDisk"/> at one moment.</summary>
 /// <param name="Directories">Relative paths of all directories, each beginning with '/'; the copied directory itself is "".</param>
 /// <param name="Files">All files below it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SimDiskCopy(IReadOnlyList<string> Directories, IReadOnlyList<SimDiskCopy.File> Files)
 {
     /// <summary>Returns the copy without some of its files, named by directory and name: <c>/member/wal/0000000000000001.kvwal</c>.</summary>

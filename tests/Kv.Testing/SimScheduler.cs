@@ -1,6 +1,7 @@
 namespace Kv.Testing;
 
 /// <summary>Virtual time: runs actions in order of their time, and of their creation where times are equal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimScheduler
 {
     private readonly PriorityQueue<Action, (long At, long Order)> _queue = new();

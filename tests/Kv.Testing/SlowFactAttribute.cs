@@ -6,6 +6,7 @@ namespace Kv.Testing;
 /// <summary>Marks a test that runs only with <see cref="TestLength.IncludesSlow"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 [Obsolete(TestLength.LevelAllIsObsolete)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlowFactAttribute : FactAttribute
 {
     /// <summary>Creates the attribute; the compiler supplies the arguments.</summary>

@@ -8,6 +8,7 @@ namespace Kv.Testing;
 
 /// <summary>An <see cref="IPeerNetwork"/> over plain TCP on loopback, for nodes without a web server.</summary>
 /// <remarks>A stream begins with a header line of seven numbers. The answer is an empty line, or the reason for refusing the stream.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
 {
     private readonly CancellationTokenSource _stop = new();

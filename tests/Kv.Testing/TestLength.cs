@@ -1,6 +1,7 @@
 namespace Kv.Testing;
 
 /// <summary>The length of random runs and faults: brief, or full with <c>KV_TESTS=long</c>, which the soak tier sets.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TestLength
 {
     /// <summary>The advice for programs that use the level <c>all</c>.</summary>

@@ -13,6 +13,7 @@ namespace Kv.Chaos.Tests;
 /// requests, but not their timing. So a seed repeats the plan, not the history.
 /// </remarks>
 [Heavy]
+[SystemTier(Suite.Core)]
 public sealed class ChaosTests(ITestOutputHelper output)
 {
     private static readonly int _defaultSeconds = TestLength.Of(15, 90);

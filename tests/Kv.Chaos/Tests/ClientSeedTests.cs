@@ -1,3 +1,4 @@
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Chaos.Tests;
@@ -6,6 +7,7 @@ namespace Kv.Chaos.Tests;
 /// Tests that clients draw different lease ids. With seed 5100, two clients in different rounds drew the same id and granted an ended lease again.
 /// That is allowed, but was reported as a violation.
 /// </summary>
+[SystemTier(Suite.Core)]
 public sealed class ClientSeedTests
 {
     [Fact]

@@ -1,11 +1,13 @@
 using System.Net.Sockets;
 using Grpc.Core;
 using Kv.Chaos.Clients;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Chaos.Tests;
 
 /// <summary>Tests that only requests that certainly had no effect count as failed; a mistake would hide a lost write or invent one.</summary>
+[SystemTier(Suite.Core)]
 public sealed class FateTests
 {
     [Theory]

@@ -1,8 +1,10 @@
 using Kv.Chaos.Faults;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Chaos.Tests;
 
+[SystemTier(Suite.Core)]
 public sealed class FaultPlanTests
 {
     [Fact]

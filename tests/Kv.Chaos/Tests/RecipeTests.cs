@@ -9,6 +9,7 @@ namespace Kv.Chaos.Tests;
 
 /// <summary>Runs the recipe trials under faults. They also run against etcd, since users migrate from it.</summary>
 [Heavy]
+[SystemTier(Suite.Core)]
 public sealed class RecipeTests(ITestOutputHelper output)
 {
     private static readonly int _seconds = TestLength.Of(12, 40);

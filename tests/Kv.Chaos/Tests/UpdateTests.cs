@@ -7,6 +7,7 @@ namespace Kv.Chaos.Tests;
 
 /// <summary>Updates a running cluster from a release to this build.</summary>
 [Heavy]
+[SystemTier(Suite.Core)]
 public sealed class UpdateTests(ITestOutputHelper output)
 {
     [Theory]

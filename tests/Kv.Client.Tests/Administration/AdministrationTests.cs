@@ -6,7 +6,7 @@ using Xunit;
 namespace Kv.Client.Tests.Administration;
 
 /// <summary>Tests members and maintenance; users and roles are in <see cref="AccessTests"/>.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class AdministrationTests
 {
     [Theory, EachServer]

@@ -15,7 +15,7 @@ using static Kv.Actors.Tests.Events.PersistenceSpec;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Tests the import from Akka.Persistence.Sql on PostgreSQL, and from Akka's in-memory plug-ins, which have no queries.</summary>
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class ImportTests(SharedServers servers)
 {
     private static readonly KvImportOptions _fromMemory = new()

@@ -13,7 +13,7 @@ using AkkaDiscovery = Akka.Discovery.Discovery;
 
 namespace Kv.Client.Tests.Akka;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class KvAkkaTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

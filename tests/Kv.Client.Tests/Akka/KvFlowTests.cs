@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Akka;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class KvFlowTests(SharedServers servers) : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

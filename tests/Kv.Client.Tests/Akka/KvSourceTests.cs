@@ -11,7 +11,7 @@ using Xunit;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Watches as sources. The class has its own servers, because other tests compact the history of the shared servers.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class KvSourceTests(SharedServers servers) : IClassFixture<SharedServers>, IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

@@ -18,7 +18,7 @@ using static Kv.Actors.Tests.Events.PersistenceSpec;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Tests the options types of the persistence plug-ins, and their health checks.</summary>
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class PersistenceOptionsTests(SharedServers servers)
 {
     [Fact]

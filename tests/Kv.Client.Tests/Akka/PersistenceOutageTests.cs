@@ -10,8 +10,7 @@ using static Kv.Actors.Tests.Events.PersistenceSpec;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Tests that the plug-ins work again soon after the store returns.</summary>
-[SystemTier]
-[Timed]
+[SystemTier(Suite.Timing)]
 public sealed class PersistenceOutageTests(ITestOutputHelper output)
 {
     /// <summary>The outage lasts a minute, and the health checks report it.</summary>

@@ -7,7 +7,7 @@ using static Kv.Actors.Tests.Events.PersistenceSpec;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Tests persistent actors on a member that was restored from its continuous backup in a real S3 server.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class PersistenceRestoreTests
 {
     [Fact]

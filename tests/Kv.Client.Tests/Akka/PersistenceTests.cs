@@ -10,15 +10,15 @@ using Microsoft.Extensions.Hosting;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Persistent actors in programs that are clients of this service.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class PersistenceTests(SharedServers servers) : ClientPersistenceTests(servers, ServerKind.KvActors);
 
 /// <summary>The same with etcd as the store.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class PersistenceInEtcdTests(SharedServers servers) : ClientPersistenceTests(servers, ServerKind.Etcd);
 
 /// <summary>Starts two programs with Akka.Hosting.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public abstract class ClientPersistenceTests(SharedServers servers, ServerKind kind) : PersistenceSpec, IAsyncDisposable
 {
     private readonly List<IHost> _hosts = [];

@@ -12,7 +12,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Partitions a real Akka cluster whose split brain resolver uses our lease to decide which side survives.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class SplitBrainTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

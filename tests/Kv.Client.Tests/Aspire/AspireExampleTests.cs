@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Aspire;
 
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class AspireExampleTests
 {
     /// <summary>Starts the example with Aspire's orchestrator: the server, and the processes that share it.</summary>

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Aspire;
 
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class KvActorsResourceTests
 {
     /// <summary>Starts the resource's process as Aspire's orchestrator would, on free ports.</summary>

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Configuration;
 
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class KvConfigurationTests(SharedServers servers)
 {
     [Theory, EachServer]

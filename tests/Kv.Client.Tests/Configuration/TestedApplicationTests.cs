@@ -11,7 +11,7 @@ using Xunit;
 namespace Kv.Client.Tests.Configuration;
 
 /// <summary>Tests a web application whose own settings name a cluster that tests must not touch.</summary>
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class TestedApplicationTests(SharedServers servers)
 {
     [Fact]

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Connections;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class EndpointTests
 {
     /// <summary>The monitor replaces the connections of a member that does not answer a probe, as during a slow handshake.</summary>

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Discovery;
 
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class KvEndpointProviderTests(SharedServers servers)
 {
     [Theory, EachServer]

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Hosting;
 
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class ChangedSettingsTests
 {
     [Theory, EachServer]

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Hosting;
 
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class InstanceRegistrationTests(SharedServers servers)
 {
     /// <summary>During a rolling update, callers must not find instances whose port is not yet open or already closed.</summary>

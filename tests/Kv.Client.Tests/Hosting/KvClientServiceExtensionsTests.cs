@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Hosting;
 
-[SystemTier]
+[SystemTier(Suite.Dotnet)]
 public sealed class KvClientServiceExtensionsTests(SharedServers servers)
 {
     [Theory, EachServer]

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Hosting;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class LeaderElectedServiceTests(SharedServers servers)
 {
     [Theory, EachServer]

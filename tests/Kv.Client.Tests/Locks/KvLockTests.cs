@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Locks;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class KvLockTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

@@ -9,7 +9,7 @@ using Xunit;
 namespace Kv.Client.Tests.Recipes;
 
 /// <summary>An operator deletes the key of a holder, whose lease lives on.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class DeletedKeyTests(SharedServers servers)
 {
     [Theory, EachServer]

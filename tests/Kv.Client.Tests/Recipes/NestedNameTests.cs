@@ -6,7 +6,7 @@ using Xunit;
 namespace Kv.Client.Tests.Recipes;
 
 /// <summary>The keys of the name <c>a/b</c> lie under the prefix of the name <c>a</c>.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class NestedNameTests(SharedServers servers)
 {
     [Theory, EachServer]

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Recipes;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class RecipesTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Sessions;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class WriteSessionTests(SharedServers servers)
 {
     private const int Writers = 4;

@@ -9,8 +9,7 @@ public static class PauseTests
 {
     /// <summary>Pauses and partitions, with a separate store.</summary>
     [Heavy]
-    [SystemTier]
-    [Timed]
+    [SystemTier(Suite.Timing)]
     public sealed class Joined(ITestOutputHelper output)
     {
         [Theory]
@@ -24,8 +23,7 @@ public static class PauseTests
 
     /// <summary>Pauses and partitions, with the members inside the applications.</summary>
     [Heavy]
-    [SystemTier]
-    [Timed]
+    [SystemTier(Suite.Timing)]
     public sealed class Embedded(ITestOutputHelper output)
     {
         [Theory]
@@ -39,8 +37,7 @@ public static class PauseTests
 
     /// <summary>The store is down.</summary>
     [Heavy]
-    [SystemTier]
-    [Timed]
+    [SystemTier(Suite.Timing)]
     public sealed class Outages(ITestOutputHelper output)
     {
         [Theory]
@@ -51,8 +48,7 @@ public static class PauseTests
 
     /// <summary>An application is killed. If it ran the leader, its lease ends after 4 of the 5 seconds that the move may take.</summary>
     [Heavy]
-    [SystemTier]
-    [Timed(RunsAlone = true)]
+    [SystemTier(Suite.Timing, RunsAlone = true)]
     public sealed class Kills(ITestOutputHelper output)
     {
         [Theory]
@@ -63,8 +59,7 @@ public static class PauseTests
 
     /// <summary>The store is restored, or the applications are updated.</summary>
     [Heavy]
-    [SystemTier]
-    [Timed]
+    [SystemTier(Suite.Timing)]
     public sealed class Operations(ITestOutputHelper output)
     {
         [Theory]

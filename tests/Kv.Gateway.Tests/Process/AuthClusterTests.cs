@@ -11,7 +11,7 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests auth on three members: a change through one member applies at once on the others, including a stopped member.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class AuthClusterTests
 {
     private const string NoUser = "etcdserver: user name is empty";

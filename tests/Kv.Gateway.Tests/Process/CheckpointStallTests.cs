@@ -14,8 +14,7 @@ namespace Kv.Gateway.Tests.Process;
 /// Measures the longest put as a share of the checkpoint's duration, which is independent of the machine's speed. A checkpoint that is flushed all at
 /// once blocks the log's sync during the flush, which is a large share of that duration.
 /// </remarks>
-[SystemTier]
-[Timed]
+[SystemTier(Suite.Timing)]
 public sealed class CheckpointStallTests(ITestOutputHelper output)
 {
     private const int Keys = 4000, ValueBytes = 32 << 10, Checkpoints = 5;

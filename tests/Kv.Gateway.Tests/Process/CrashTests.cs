@@ -11,7 +11,7 @@ namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Kills the real process under load (kill -9): no acknowledged write may be lost, and none applied twice.</summary>
 /// <remarks><c>KV_CRASH_CYCLES</c> sets the number of cycles, 50 unless given; <c>KV_SEED</c> repeats a run's pauses.</remarks>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class CrashTests
 {
     private const int Writers = 16;

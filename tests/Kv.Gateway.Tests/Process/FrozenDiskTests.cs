@@ -10,7 +10,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests a process whose disk does not answer for longer than the time-outs of any library.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class FrozenDiskTests
 {
     [Fact]

@@ -17,8 +17,7 @@ namespace Kv.Gateway.Tests.Process;
 /// file descriptor on both sides.
 /// </summary>
 [Collection(Alone.Name)]
-[SystemTier]
-[Timed]
+[SystemTier(Suite.Timing)]
 public sealed class HandshakeFloodTests
 {
     [Fact]

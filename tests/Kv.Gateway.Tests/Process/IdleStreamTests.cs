@@ -13,7 +13,7 @@ namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests ten thousand mostly idle clients against the real process.</summary>
 [Collection(Alone.Name)]
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed class IdleStreamTests
 {
     private const int Connections = 10;

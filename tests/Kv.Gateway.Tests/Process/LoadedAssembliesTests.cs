@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed class LoadedAssembliesTests
 {
     [Fact]

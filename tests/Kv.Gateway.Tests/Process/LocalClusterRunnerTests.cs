@@ -13,7 +13,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests <c>--try-cluster</c> from start to exit.</summary>
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed partial class LocalClusterRunnerTests : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);

@@ -11,8 +11,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests three processes that apply one entry for longer than the election timeout.</summary>
-[SystemTier]
-[Timed(RunsAlone = true)]
+[SystemTier(Suite.Timing, RunsAlone = true)]
 public sealed class LongEntryTests(ITestOutputHelper output)
 {
     private const int RangeKeys = 1_000_000, LeaseKeys = 100_000, KeysPerTxn = 1000;

@@ -8,7 +8,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests the log texts from which Bitnami's container learns whether a restarted member still belongs to its cluster.</summary>
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed class MembershipLogTests
 {
     private const string Connected = "established TCP streaming connection with remote peer";

@@ -12,7 +12,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests that the metrics which common dashboards, alerts and agents read exist, and change when they should.</summary>
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed partial class MetricsPageTests : IDisposable
 {
     private readonly HttpClient _http = new();

@@ -9,7 +9,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests a member without a quorum, such as the first of three to start.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class NoMajorityTests
 {
     [Fact]

@@ -11,7 +11,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests a process that may open few files, under more connections than that.</summary>
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed class OpenFilesTests
 {
     private const int Files = 256, Clients = 400;

@@ -12,7 +12,7 @@ namespace Kv.Gateway.Tests.Process;
 /// Tests the behaviour that a service manager, shell or supervisor expects of a server. Effects of signals and exit codes are those
 /// of etcd 3.5.30.
 /// </summary>
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed class ParentTests : IDisposable
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(5);

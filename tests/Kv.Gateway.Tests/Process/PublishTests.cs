@@ -6,7 +6,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests <c>build/ReadyToRun.targets</c> with a program of one line, which takes seconds instead of minutes.</summary>
-[SystemTier]
+[SystemTier(Suite.Packages)]
 public sealed class PublishTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-publish-").FullName;

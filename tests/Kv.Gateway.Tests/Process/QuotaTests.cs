@@ -10,7 +10,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests a quota of a few pages, from the first put to free space again; each number is etcd 3.5.30's.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class QuotaTests
 {
     [Fact]

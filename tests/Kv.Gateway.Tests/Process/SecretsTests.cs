@@ -12,7 +12,7 @@ namespace Kv.Gateway.Tests.Process;
 /// <summary>
 /// Tests that passwords and tokens appear in none of a real process's files, pages, or logs at any level (CVE-2021-28235, GHSA-528j-9r78-wffx).
 /// </summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class SecretsTests
 {
     [Fact]

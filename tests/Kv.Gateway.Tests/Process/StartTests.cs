@@ -14,8 +14,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests starts of the real process: a failed one gives its reason in one line, with exit code 1 or 2.</summary>
-[SystemTier]
-[Timed]
+[SystemTier(Suite.Timing)]
 public sealed class StartTests : IDisposable
 {
     private readonly string _scratch = Directory.CreateTempSubdirectory("kv-start-").FullName;

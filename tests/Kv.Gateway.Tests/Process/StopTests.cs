@@ -10,8 +10,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests that a stopping process waits for the calls in flight, and for nothing that a client does afterwards.</summary>
-[SystemTier]
-[Timed]
+[SystemTier(Suite.Timing)]
 public sealed class StopTests
 {
     /// <summary>Far above the usual time, and below every time-out that could end the wait instead.</summary>

@@ -6,7 +6,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests outgoing connections that have no CA file of their own. It takes a process, because the system's bundle is read only once.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class SystemAuthorityTests
 {
     [Fact]

@@ -16,7 +16,7 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests that a collector gets the traces that were asked for.</summary>
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed class TracingTests
 {
     private const string Export = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";

@@ -7,7 +7,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests the web UI of a follower, which queries the other members over the peer port.</summary>
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed class UiClusterTests
 {
     [Fact]

@@ -8,6 +8,7 @@ using Xunit;
 namespace Kv.Interop.BadInput;
 
 /// <summary>Sends the same invalid requests to Debian's etcd and to this service, and compares the answers.</summary>
+[SystemTier(Suite.Programs)]
 public sealed class BadInputTests
 {
     private static readonly TimeSpan _patience = PatientTestKit.Patience;

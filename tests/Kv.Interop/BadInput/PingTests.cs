@@ -2,12 +2,14 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop.BadInput;
 
 /// <summary>Tests that etcd and this service disconnect a client that pings too often after the same ping, with the same text.</summary>
+[SystemTier(Suite.Programs)]
 public sealed class PingTests
 {
     private const string SentAway = "4 answered, goaway 11 too_many_pings, closed";

@@ -1,11 +1,13 @@
 using System.Text;
 using global::Consul;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop.Consul;
 
 /// <summary>Consul's clients against this service, unchanged. The scripts are in <c>Clients/</c>.</summary>
+[SystemTier(Suite.Core)]
 public sealed class ConsulClientTests
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

@@ -1,4 +1,5 @@
 using System.Text;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Interop.Consul;
@@ -7,6 +8,7 @@ namespace Kv.Interop.Consul;
 /// Sends the same calls to Consul 1.7.3 and to this service and compares the answers: status, headers and bodies.
 /// <c>docs/reference/consul.md</c> names the differences.
 /// </summary>
+[SystemTier(Suite.Programs)]
 public sealed class ConsulComparisonTests
 {
     private const string Strange = "adf4238a-882b-9ddc-4a9d-5b6758e4159e";

@@ -9,6 +9,7 @@ using Xunit;
 namespace Kv.Interop.Consul;
 
 /// <summary>Consul's API in real processes, when a member dies and when clients do not read.</summary>
+[SystemTier(Suite.Core)]
 public sealed class ConsulFaultTests
 {
     private const int Services = 30;

@@ -10,6 +10,7 @@ namespace Kv.Interop.Consul;
 
 /// <summary>Runs Nomad, which contains current versions of Consul's Go client and of consul-template.</summary>
 /// <remarks>Nomad listens on loopback only. Its update check, its cloud fingerprinters and all drivers except <c>raw_exec</c> are off.</remarks>
+[SystemTier(Suite.Programs)]
 public sealed class NomadTests
 {
     [InteropFact("nomad")]

@@ -12,6 +12,7 @@ using Xunit;
 namespace Kv.Interop.Consul;
 
 /// <summary>Runs unmodified Consul clients that register and discover services against the real process.</summary>
+[SystemTier(Suite.Programs)]
 public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFixture<ServiceClientTests.Host>
 {
     private readonly HttpClient _http = host.Http;

@@ -1,11 +1,13 @@
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop.ContinuousBackups;
 
 /// <summary>Tests real members with an S3 server that fails, and with a long listing.</summary>
+[SystemTier(Suite.Core)]
 public sealed partial class BucketFaultTests
 {
     [GeneratedRegex(@"\b[1-9]\d{3} log objects")]

@@ -6,6 +6,7 @@ using Xunit;
 namespace Kv.Interop.ContinuousBackups;
 
 /// <summary>Tests a real member with a bucket that behaves as providers do, and with the ways in which they are configured.</summary>
+[SystemTier(Suite.Operations)]
 public sealed class BucketProviderTests : IAsyncLifetime
 {
     private const string Location = $"s3://{FakeBucket.Name}/kv";

@@ -7,7 +7,7 @@ using Xunit;
 namespace Kv.Interop.ContinuousBackups;
 
 /// <summary>Loses three real members and their disks, and restores them from a real S3 server. The backup has its default intervals.</summary>
-[Timed]
+[SystemTier(Suite.Timing)]
 public sealed class LostSiteTests(ITestOutputHelper output)
 {
     [InteropFact("etcdctl", S3Server.Program)]

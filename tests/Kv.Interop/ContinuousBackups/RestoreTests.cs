@@ -8,6 +8,7 @@ using Xunit;
 namespace Kv.Interop.ContinuousBackups;
 
 /// <summary>Restores real members: in a drill, after a drill, and from a bucket that throttles.</summary>
+[SystemTier(Suite.Core)]
 public sealed partial class RestoreTests
 {
     private static readonly Dictionary<string, string> _version3 = new() { ["ETCDCTL_API"] = "3" };

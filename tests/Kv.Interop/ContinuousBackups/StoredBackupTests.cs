@@ -1,12 +1,14 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Kv.Interop.Tenants;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop.ContinuousBackups;
 
 /// <summary>Restores a continuous backup in the released format, and runs <c>kvactors backups</c> on intact and damaged copies of it.</summary>
+[SystemTier(Suite.Core)]
 public sealed partial class StoredBackupTests : IAsyncLifetime
 {
     private StoredBackup _backup = null!;

@@ -13,6 +13,7 @@ namespace Kv.Interop.SmallMachines;
 
 /// <summary>Sends a member with 256 MiB more than it has memory for. Disposing the member checks that it has never run out.</summary>
 [Heavy]
+[SystemTier(Suite.Operations)]
 public sealed class LargeRequestTests : IDisposable
 {
     private const int Megabyte = 1_000_000;

@@ -14,6 +14,7 @@ namespace Kv.Interop.SmallMachines;
 
 /// <summary>A client on one machine leaks or stops reading, and a client on another continues. The member has 256 MiB.</summary>
 [Heavy]
+[SystemTier(Suite.Operations)]
 public sealed class LeakingClientTests : IDisposable
 {
     private const string Leaker = "127.0.0.2";

@@ -11,6 +11,7 @@ namespace Kv.Interop.SmallMachines;
 
 /// <summary>Fills members that have 256 MiB.</summary>
 [Heavy]
+[SystemTier(Suite.Core)]
 public sealed class SmallStoreTests
 {
     private const string Full = "the keys do not fit into memory";

@@ -10,6 +10,7 @@ namespace Kv.Interop.SmallMachines;
 
 /// <summary>JSON watchers with TLS take nearly all connections of a member with 256 MiB, and read nothing. They cost the most memory of all clients.</summary>
 [Heavy]
+[SystemTier(Suite.Operations)]
 public sealed class StalledWatcherTests : IDisposable
 {
     private const string Key = "dw==";

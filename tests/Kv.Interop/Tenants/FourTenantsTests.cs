@@ -8,6 +8,7 @@ namespace Kv.Interop.Tenants;
 
 /// <summary>Runs the manual's set-up: two Kubernetes API servers, a Consul client and a ZooKeeper client on three members with TLS.</summary>
 [Heavy]
+[SystemTier(Suite.Kubernetes)]
 public sealed class FourTenantsTests : IDisposable
 {
     private const string Page = "operating/tenants.md";

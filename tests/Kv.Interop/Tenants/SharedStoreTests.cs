@@ -7,6 +7,7 @@ using static Kv.Interop.Tenants.TreeSession;
 namespace Kv.Interop.Tenants;
 
 /// <summary>The protocols and teams of one store, without tenants.</summary>
+[SystemTier(Suite.Core)]
 public sealed class SharedStoreTests
 {
     private readonly int _port = FreePorts.Next();

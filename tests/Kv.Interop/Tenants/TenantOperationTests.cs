@@ -7,6 +7,7 @@ using static Kv.Interop.Tenants.TreeSession;
 namespace Kv.Interop.Tenants;
 
 /// <summary>Tenants in updates and restores, and on ZooKeeper's port.</summary>
+[SystemTier(Suite.Core)]
 public sealed class TenantOperationTests
 {
     private readonly int _port = FreePorts.Next();

@@ -9,6 +9,7 @@ namespace Kv.Interop.Ui;
 
 /// <summary>Tests the web UI in Chromium. Each script in this folder performs a user's actions in one browser session.</summary>
 [Heavy]
+[SystemTier(Suite.Browser)]
 public sealed class UiPageTests : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(8);

@@ -5,7 +5,7 @@ using Xunit;
 namespace Kv.Interop.ZooKeeper;
 
 /// <summary>Tests three members that end a session with many ephemeral nodes, which is a single entry of the log.</summary>
-[Timed(RunsAlone = true)]
+[SystemTier(Suite.Timing, RunsAlone = true)]
 public sealed class LargeSessionTests
 {
     private const int Nodes = 100_000, NodesPerMulti = 1000, Ephemeral = 1;

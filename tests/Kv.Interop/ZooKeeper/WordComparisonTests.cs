@@ -1,9 +1,11 @@
 using System.Text.RegularExpressions;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Interop.ZooKeeper;
 
 /// <summary>Compares the four-letter words with those of Debian's ZooKeeper 3.8, field by field, after the same requests.</summary>
+[SystemTier(Suite.Programs)]
 public sealed class WordComparisonTests
 {
     /// <summary>ZooKeeper's fields that have no counterpart here. Of its counters and summaries, which follow these in <c>mntr</c>, most have none.</summary>

@@ -9,6 +9,7 @@ using static Kv.Interop.ZooKeeper.WordClient;
 namespace Kv.Interop.ZooKeeper;
 
 /// <summary>Checks those values of the four-letter words that differ from server to server against the member's real state.</summary>
+[SystemTier(Suite.Operations)]
 public sealed class WordValueTests
 {
     private static long Now => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();

@@ -6,6 +6,7 @@ using Xunit;
 namespace Kv.Interop.ZooKeeper;
 
 /// <summary>Runs ZooKeeper's clients from Debian's packages against one process.</summary>
+[SystemTier(Suite.Core)]
 public sealed class ZooKeeperClientTests
 {
     private const string Shell = "/usr/share/zookeeper/bin/zkCli.sh";

@@ -8,6 +8,7 @@ namespace Kv.Interop.ZooKeeper;
 /// Sends the same requests to Debian's ZooKeeper 3.8 and to this service, and compares replies, notifications, their order, and whether the connection
 /// stays open. <see cref="ListedRequests.Differing"/> has the differences.
 /// </summary>
+[SystemTier(Suite.Programs)]
 public sealed class ZooKeeperComparisonTests(ITestOutputHelper output)
 {
     private readonly StringBuilder _differences = new();

@@ -5,6 +5,7 @@ using Xunit;
 namespace Kv.Interop.ZooKeeper;
 
 /// <summary>The parts of ZooKeeper's API that an operator sets up, and that ZooKeeper's own server cannot be compared with.</summary>
+[SystemTier(Suite.Core)]
 public sealed class ZooKeeperOperationTests
 {
     private const int Create = 1, GetData = 4, Ping = 11, Auth = 100;

@@ -7,7 +7,7 @@ using static Kv.Persistence.Tests.Bolt.BoltTests;
 
 namespace Kv.Persistence.Tests.Bolt;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class BoltEtcdctlTests : IDisposable
 {
     private readonly string _path = Path.GetTempFileName();

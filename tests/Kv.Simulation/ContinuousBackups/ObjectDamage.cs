@@ -9,7 +9,7 @@ internal enum DamageKind
     Altered,
     Archived,
 
-    /// <summary>Only for segments, because a missing base or log object is a gap, which <see cref="BucketChecker"/> forbids.</summary>
+    /// <summary>Only for segments, because a missing base or log object is a gap, which <c>BucketChecker</c> forbids.</summary>
     Missing,
 }
 

@@ -29,7 +29,7 @@ internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func
     /// <summary>Runs the seed.</summary>
     /// <param name="report">Collects the trace and the extension's errors; null for a run without logs.</param>
     /// <exception cref="ViolationException">The condition was not met.</exception>
-    public void Run(FailureReport? report) => SimRun.OnThread(() =>
+    public void Run(FailureReport? report) => SimThread.Run(() =>
     {
         var random = new Prng(seed);
         var setup = SimSetup.Draw(seed, _plan, random);

@@ -4,6 +4,7 @@ using Akka.Dispatch;
 namespace Kv.Simulation.Machines;
 
 /// <summary>Creates the only dispatcher of a simulated process; named in its configuration.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly SimDispatcher _dispatcher;
@@ -17,6 +18,7 @@ public sealed class SimDispatcherConfigurator : MessageDispatcherConfigurator
 }
 
 /// <summary>Runs actors when the simulation says so: a mailbox with messages becomes a turn of its process.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimDispatcher : MessageDispatcher
 {
     private readonly SimProcess _process;

@@ -4,6 +4,7 @@ using Akka.Event;
 namespace Kv.Simulation.Machines;
 
 /// <summary>Writes a node's log to the trace. It runs in the turn that logs, so that lines are in order.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimLogActor : ReceiveActor
 {
     /// <summary>Starts the logger beside a node's actors. It receives everything that the system's log level allows.</summary>

@@ -7,6 +7,7 @@ namespace Kv.Simulation.Machines;
 
 /// <summary>Akka's scheduler on the world's timeline: each timer is an event.</summary>
 /// <remarks>The package's TestScheduler is not used: it must be advanced step by step for each node, even when nothing is due.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimTimers : SchedulerBase
 {
     private readonly SimProcess _process;

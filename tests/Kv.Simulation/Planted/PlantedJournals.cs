@@ -8,6 +8,7 @@ using Kv.Persistence.Plugins;
 namespace Kv.Simulation.Planted;
 
 /// <summary>Base class of journals that change what is replayed. They read everything first, to know which event is the last.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class ReplayingWrong(Config config) : WalJournal(config)
 {
     /// <inheritdoc/>
@@ -34,6 +35,7 @@ public abstract class ReplayingWrong(Config config) : WalJournal(config)
 }
 
 /// <summary>Drops the last entry, although it was acknowledged.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CutsSuffix(Config config) : ReplayingWrong(config)
 {
     /// <inheritdoc/>
@@ -48,6 +50,7 @@ public sealed class CutsSuffix(Config config) : ReplayingWrong(config)
 }
 
 /// <summary>Accepts the last entry as complete although half of it is missing.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeepsTornTail(Config config) : ReplayingWrong(config)
 {
     /// <inheritdoc/>
@@ -69,6 +72,7 @@ public sealed class KeepsTornTail(Config config) : ReplayingWrong(config)
 }
 
 /// <summary>Keeps terms and loses votes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ForgetsVotes(Config config) : WalJournal(config)
 {
     /// <inheritdoc/>
@@ -86,6 +90,7 @@ public sealed class ForgetsVotes(Config config) : WalJournal(config)
 }
 
 /// <summary>Acknowledges writes before they are durable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AnswersTooSoon(Config config) : WalJournal(config)
 {
     /// <inheritdoc/>
@@ -97,6 +102,7 @@ public sealed class AnswersTooSoon(Config config) : WalJournal(config)
 }
 
 /// <summary>Acknowledges a write at once if its entries are committed already, and so on other members' disks.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SkipsWaitForCommitted(Config config) : WalJournal(config)
 {
     /// <inheritdoc/>

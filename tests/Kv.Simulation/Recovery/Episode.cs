@@ -1,6 +1,6 @@
 namespace Kv.Simulation.Recovery;
 
-/// <summary>The kinds of <see cref="Episodes"/>.</summary>
+/// <summary>The kinds of episodes in a run with <see cref="FaultKinds.Recovery"/>.</summary>
 internal enum Episode
 {
     Grow,

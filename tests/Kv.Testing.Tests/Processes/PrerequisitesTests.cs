@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Testing.Tests.Processes;
 
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class PrerequisitesTests
 {
     [Fact]

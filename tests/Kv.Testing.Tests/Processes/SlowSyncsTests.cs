@@ -5,7 +5,7 @@ using Xunit;
 namespace Kv.Testing.Tests.Processes;
 
 /// <summary>Runs <c>sync FILE</c>, which calls <c>fsync</c> once, or <c>fdatasync</c> with <c>--data</c>.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class SlowSyncsTests : IDisposable
 {
     private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(1);

@@ -6,6 +6,7 @@ using Kv.Persistence.Io;
 namespace Kv.Testing.Bolt;
 
 /// <summary>Checks the structure of a bbolt file, as <c>bbolt check</c> does, and computes the checksum that <c>etcdctl snapshot status</c> prints.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class BoltCheck
 {
     private const int MaxProblems = 100;

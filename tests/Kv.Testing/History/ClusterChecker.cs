@@ -1,9 +1,11 @@
 namespace Kv.Testing.History;
 
 /// <summary>A member's keys and hash, read from its local state after the run.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberState(string Member, long Revision, IReadOnlyList<KeyRecord> Keys, long HashRevision, long CompactRevision, uint Hash);
 
 /// <summary>Checks after a run that no acknowledged write is lost and all members have the same data.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterChecker
 {
     /// <summary>Name of the rule that each member ends with the final state of the write order.</summary>

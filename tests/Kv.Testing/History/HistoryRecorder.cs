@@ -2,6 +2,7 @@ namespace Kv.Testing.History;
 
 /// <summary>Records the requests and answers of clients in order. Thread-safe.</summary>
 /// <param name="clock">The clients' clock; virtual in a simulation.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HistoryRecorder(TimeProvider clock)
 {
     private readonly Lock _lock = new();

@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>Divides a history into groups of operations without common keys, which can be checked separately (linearizability is local).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyPartition
 {
     /// <summary>Returns the groups. If an operation may touch any key (a range or a lease), there is only one group.</summary>

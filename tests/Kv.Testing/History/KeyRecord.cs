@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>The state of a key as answers show it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeyRecord(string Key, string Value, long CreateRevision, long ModRevision, long Version, long Lease)
 {
     /// <inheritdoc/>

@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>The answer to a request.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record KvAnswer
 {
     private KvAnswer() { }

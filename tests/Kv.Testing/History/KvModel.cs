@@ -5,6 +5,7 @@ namespace Kv.Testing.History;
 /// Whether answers carry revisions. Without them, keys are independent registers: revisions and versions are neither kept nor compared. The model
 /// does not handle reads of earlier states; <see cref="PastReadChecker"/> checks those.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KvModel(bool revisions = true)
 {
     /// <summary>Whether answers carry revisions.</summary>

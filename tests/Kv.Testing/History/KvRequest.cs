@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>A client's request. A range is one key, or [Key, End); an End of <c>"\0"</c> means all keys from Key on.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record KvRequest
 {
     private KvRequest() { }
@@ -63,6 +64,7 @@ public abstract record KvRequest
 }
 
 /// <summary>The field of a key that a compare reads.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CompareOf
 {
     /// <summary>Number of puts since the key was created; 0 when it does not exist.</summary>
@@ -79,6 +81,7 @@ public enum CompareOf
 }
 
 /// <summary>One condition of a transaction: the key's version, revision or value equals the operand.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KvCompare(string Key, CompareOf Of, long Number = 0, string? Value = null)
 {
     /// <inheritdoc/>
@@ -86,6 +89,7 @@ public sealed record KvCompare(string Key, CompareOf Of, long Number = 0, string
 }
 
 /// <summary>Key ranges by etcd's rules, over strings compared by ordinal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeySpan
 {
     /// <summary>Whether a key lies in a range.</summary>

@@ -7,6 +7,7 @@ namespace Kv.Testing.History;
 /// <see cref="Fingerprint"/> is a 128-bit hash of the contents, updated with each change. The search treats states with equal fingerprints as equal
 /// (the probability of a collision is 2^-64 even after 2^32 states).
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KvState
 {
     private KvState(long revision, ImmutableSortedDictionary<string, KeyRecord> keys, ImmutableHashSet<long> dead, UInt128 content)

@@ -5,6 +5,7 @@ using Kv.Actors.Protos.Mvccpb;
 namespace Kv.Testing.History;
 
 /// <summary>Converts the records of a history to the client API's messages and back. Keys and values are Latin-1 text.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KvWire
 {
     /// <summary>A range as a message.</summary>

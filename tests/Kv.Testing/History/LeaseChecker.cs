@@ -2,6 +2,7 @@ namespace Kv.Testing.History;
 
 /// <summary>Checks that a lease never expires early by its holder's clock, never reappears, and expires when it is no longer kept alive.</summary>
 /// <remarks><see cref="KvModel"/> checks that a lease's keys are deleted in one revision: a partial deletion would be a revision without a write.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LeaseChecker
 {
     /// <summary>Checks one lease.</summary>

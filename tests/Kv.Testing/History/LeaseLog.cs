@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>The kinds of answers about a lease.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LeaseAnswer
 {
     /// <summary>The lease was granted or renewed.</summary>
@@ -14,6 +15,7 @@ public enum LeaseAnswer
 }
 
 /// <summary>One grant or keep-alive of a lease.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseCall(string Client, Moment Call, Moment Return, LeaseAnswer Answer, TimeSpan Ttl)
 {
     /// <inheritdoc/>
@@ -23,6 +25,7 @@ public sealed record LeaseCall(string Client, Moment Call, Moment Return, LeaseA
 /// <summary>The history of a lease as its holder saw it. Its revocation and its puts are in the history of operations.</summary>
 /// <param name="id">Chosen by the client, so that it is known even if the outcome of the grant is not.</param>
 /// <param name="granted">The grant.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeaseLog(long id, LeaseCall granted)
 {
     private readonly List<LeaseCall> _calls = [granted];

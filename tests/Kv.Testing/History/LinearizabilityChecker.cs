@@ -6,6 +6,7 @@ namespace Kv.Testing.History;
 /// independent registers, and each group of keys that operations connect is searched separately. Failed operations, reads with an unknown outcome and
 /// reads of earlier states (see <see cref="PastReadChecker"/>) are left out of the order, but the latter narrow the search.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LinearizabilityChecker
 {
     /// <summary>Number of model steps after which the search gives up. They take a few seconds.</summary>

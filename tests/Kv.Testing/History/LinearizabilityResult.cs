@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>The checker's verdicts.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Verdict
 {
     /// <summary>There is an order of the operations that explains every answer.</summary>
@@ -21,6 +22,7 @@ public enum Verdict
 /// </param>
 /// <param name="Explanation">A readable description of the violation; empty if there is none.</param>
 /// <param name="Steps">How many steps of the model the search took.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LinearizabilityResult(Verdict Verdict, IReadOnlyList<Operation> Order, string Explanation, long Steps)
 {
     /// <summary>Whether the history was proved linearizable.</summary>

@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>The result of a request as its client knows it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Fate
 {
     /// <summary>The request was answered.</summary>
@@ -21,6 +22,7 @@ public enum Fate
 /// <param name="Return">Just after it was answered; <see cref="Moment.Never"/> if the outcome is unknown.</param>
 /// <param name="Connection">Identifies the connection and the member's process. Serializable reads on one connection must never see an older state.</param>
 /// <param name="Note">The error, when there was one.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Operation(
     string Client, KvRequest Request, KvAnswer? Answer, Fate Fate, Moment Call, Moment Return, string Connection = "", string? Note = null)
 {

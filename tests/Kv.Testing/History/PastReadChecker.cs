@@ -3,6 +3,7 @@ namespace Kv.Testing.History;
 /// <summary>
 /// Checks serializable reads and reads at a revision: each must show exactly one earlier state, and never an older state than a previous read.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PastReadChecker
 {
     private const int MaxViolations = 5;

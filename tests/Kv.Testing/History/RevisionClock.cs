@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>Records when clients first knew that a revision existed, from answers and watch events.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RevisionClock
 {
     private readonly long[] _revisions;

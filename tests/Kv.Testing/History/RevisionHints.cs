@@ -20,6 +20,7 @@ namespace Kv.Testing.History;
 /// </item>
 /// </list>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RevisionHints
 {
     private readonly Dictionary<long, Operation> _owners = [];

@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>The observations of all clients of one run, with the checks over them.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RunHistory
 {
     /// <summary>All requests.</summary>
@@ -106,6 +107,7 @@ public sealed record RunHistory
 /// <param name="Order">The checker's verdict.</param>
 /// <param name="Writes">The changes of each revision; null if there is no valid order.</param>
 /// <param name="Violations">The violations found.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CheckResult(LinearizabilityResult Order, WriteOrder? Writes, IReadOnlyList<Violation> Violations)
 {
     /// <summary>Whether no violation was found.</summary>

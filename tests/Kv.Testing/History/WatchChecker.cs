@@ -6,6 +6,7 @@ namespace Kv.Testing.History;
 /// where the old one ended). Every field must be correct: previous state, create revision and version. No event may precede the start revision or
 /// exceed the header's revision, and a progress notification must follow all events up to its revision.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class WatchChecker
 {
     private const int MaxViolations = 5;

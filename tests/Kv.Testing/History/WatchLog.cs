@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>One event: a put has the key's new state, a delete only key and mod revision.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WatchEvent(bool IsDelete, KeyRecord Now, KeyRecord? Previous)
 {
     /// <inheritdoc/>
@@ -11,9 +12,11 @@ public sealed record WatchEvent(bool IsDelete, KeyRecord Now, KeyRecord? Previou
 /// <param name="At">When it reached the client.</param>
 /// <param name="HeaderRevision">The header's revision.</param>
 /// <param name="Fragment">Whether more events of the same revision follow in the next response.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WatchBatch(Moment At, long HeaderRevision, IReadOnlyList<WatchEvent> Events, bool Fragment = false);
 
 /// <summary>One watch on one member, from its creation to its end.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WatchSession(string connection, long start)
 {
     private readonly List<WatchBatch> _batches = [];
@@ -39,6 +42,7 @@ public sealed class WatchSession(string connection, long start)
 /// <param name="key">Start of the range.</param>
 /// <param name="end">End of the range, as in <see cref="KvRequest.Range"/>.</param>
 /// <param name="prevKv">Whether it asked for previous states.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WatchLog(string name, string key, string? end = null, bool prevKv = false)
 {
     private readonly List<WatchSession> _sessions = [];

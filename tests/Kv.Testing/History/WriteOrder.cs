@@ -1,6 +1,7 @@
 namespace Kv.Testing.History;
 
 /// <summary>The change of one key by one revision.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeyChange(long Revision, KeyRecord? Now, KeyRecord? Previous, Operation By)
 {
     /// <summary>The key.</summary>
@@ -11,6 +12,7 @@ public sealed record KeyChange(long Revision, KeyRecord? Now, KeyRecord? Previou
 }
 
 /// <summary>The changes of each revision in the order that the checker found. Watches, leases and reads of earlier states are checked against it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WriteOrder
 {
     private readonly Dictionary<long, IReadOnlyList<KeyChange>> _changes = [];

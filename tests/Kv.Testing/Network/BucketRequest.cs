@@ -3,6 +3,7 @@ namespace Kv.Testing.Network;
 /// <summary>A request to <see cref="FakeBucket"/>.</summary>
 /// <param name="Kind">The operation.</param>
 /// <param name="Key">The object's key, the prefix of a listing, or empty for <see cref="BucketRequestKind.DeleteMany"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BucketRequest(BucketRequestKind Kind, string Key)
 {
     /// <summary>The bucket's name.</summary>

@@ -1,6 +1,7 @@
 namespace Kv.Testing.Network;
 
 /// <summary>The S3 operations that <see cref="FakeBucket"/> has.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum BucketRequestKind
 {
     /// <summary>PutObject.</summary>

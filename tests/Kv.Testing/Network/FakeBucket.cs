@@ -6,6 +6,7 @@ namespace Kv.Testing.Network;
 
 /// <summary>An S3 server in memory, on loopback, with one bucket. It starts in milliseconds, and refuses the requests that a test chooses.</summary>
 /// <remarks>It checks checksums, but not signatures. <see cref="S3Server"/> is a real server.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FakeBucket : IAsyncDisposable
 {
     /// <summary>The bucket's name.</summary>

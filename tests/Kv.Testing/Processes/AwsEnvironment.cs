@@ -1,6 +1,7 @@
 namespace Kv.Testing.Processes;
 
 /// <summary>Environment variables that keep the AWS SDK away from the instance metadata, and from the machine's own AWS configuration.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class AwsEnvironment
 {
     private static readonly string[] s_cleared =

@@ -4,6 +4,7 @@ using System.Diagnostics;
 namespace Kv.Testing.Processes;
 
 /// <summary>A child process that runs during a test or a measurement. It is killed when this process exits.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BackgroundProcess : IAsyncDisposable, IDisposable
 {
     private static readonly ConcurrentDictionary<int, Process> s_running = new();

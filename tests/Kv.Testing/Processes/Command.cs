@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace Kv.Testing.Processes;
 
 /// <summary>The output and exit code of a program.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommandResult(int ExitCode, string Output, string Error)
 {
     /// <summary>Returns standard output, or throws with the whole result if the exit code is not 0.</summary>
@@ -12,6 +13,7 @@ public sealed record CommandResult(int ExitCode, string Output, string Error)
 }
 
 /// <summary>Runs a program until it ends.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Command
 {
     /// <summary>Runs a program with arguments, text for standard input, and additional environment variables.</summary>

@@ -10,6 +10,7 @@ namespace Kv.Testing.Processes;
 
 /// <summary>Inspects and damages the data directory of a real member.</summary>
 /// <param name="dataDir">The member's <c>--data-dir</c>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DataFiles(string dataDir)
 {
     /// <summary>The content of the format file, such as <c>kvactors-data 2</c>.</summary>

@@ -1,6 +1,7 @@
 namespace Kv.Testing.Processes;
 
 /// <summary>Runs the etcd found on the path on free loopback ports, for comparison.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EtcdServer : IAsyncDisposable
 {
     private readonly KvServer _server;

@@ -9,6 +9,7 @@ namespace Kv.Testing.Processes;
 /// restarts. Concurrent test programs divide the ports into blocks of a hundred: a program owns a block while it listens on the block's first port.
 /// Each port is returned only once.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class FreePorts
 {
     private const int First = 15_000;

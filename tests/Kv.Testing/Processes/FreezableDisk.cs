@@ -2,6 +2,7 @@ namespace Kv.Testing.Processes;
 
 /// <summary>A file system in a file that can be frozen: writers wait, as during a failover of network storage.</summary>
 /// <remarks>Requires root, a loop device and <c>fsfreeze</c>.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FreezableDisk : IAsyncDisposable
 {
     private FreezableDisk(string folder) => Folder = folder;

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 namespace Kv.Testing.Processes;
 
 /// <summary>A Kubernetes API server on a free loopback port, backed by an etcd-compatible store, with an optional controller manager.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KubeApiServer : IAsyncDisposable
 {
     private const string Token = "administrator";

@@ -17,6 +17,7 @@ namespace Kv.Testing.Processes;
 /// All pods share this machine's loopback interface. At each start, a pod gets a new address in 127.77.0.0/16, which replaces 0.0.0.0 in its
 /// configuration. Names are resolved through <c>/etc/hosts</c>, which lists the names that the services publish.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class KubeNodes : IAsyncDisposable
 {
     private const string MergePatch = "application/merge-patch+json";

@@ -2,6 +2,7 @@ namespace Kv.Testing.Processes;
 
 /// <summary>The gateway as a real process on free loopback ports, with a temporary data directory.</summary>
 /// <remarks>This file has its addresses, flags and build. KvServer.Process.cs starts, signals and stops it.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class KvServer : IAsyncDisposable
 {
     /// <summary>Exit code of a process that was terminated by SIGTERM, in the shell's convention: 128 plus the signal number.</summary>

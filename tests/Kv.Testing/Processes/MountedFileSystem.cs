@@ -2,6 +2,7 @@ namespace Kv.Testing.Processes;
 
 /// <summary>A file system of a chosen kind, mounted on a folder until it is disposed.</summary>
 /// <remarks>Requires root. File systems on a block device also require a loop device and their <c>mkfs</c> program.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MountedFileSystem : IAsyncDisposable
 {
     /// <summary>For each kind, the shell commands that create the file system and mount it on the folder <c>$0</c>.</summary>

@@ -1,9 +1,9 @@
-using System.ComponentModel;
 using System.Runtime.InteropServices;
 
 namespace Kv.Testing.Processes;
 
 /// <summary>Waits for file descriptors with a time limit that is exact to microseconds. .NET's own waits round to milliseconds.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class Poll
 {
     /// <summary>POLLIN: there is data to read.</summary>
@@ -46,4 +46,5 @@ public static partial class Poll
 /// <param name="Wanted">The events to wait for.</param>
 /// <param name="Found">The events that have occurred, including errors.</param>
 [StructLayout(LayoutKind.Sequential)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PollEntry(int Descriptor, short Wanted, short Found = 0);

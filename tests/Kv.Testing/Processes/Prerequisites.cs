@@ -11,6 +11,7 @@ namespace Kv.Testing.Processes;
 /// <see cref="ProbesOf"/>. Each is checked once per process.
 /// <c>KV_INTEROP=required</c> makes a missing need a failure, unless <c>KV_INTEROP_OPTIONAL</c> names it.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Prerequisites
 {
     private const string InstallAdvice = "`.ci/run system` installs the clients and runs these tests";

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 namespace Kv.Testing.Processes;
 
 /// <summary>A Prometheus server that scrapes metrics every second and records which alerts have fired.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PrometheusServer : IAsyncDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-prometheus-").FullName;

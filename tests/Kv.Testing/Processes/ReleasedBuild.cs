@@ -7,6 +7,7 @@ namespace Kv.Testing.Processes;
 /// Each release is built once from the repository's history, into <c>artifacts</c>.
 /// <c>KV_RELEASED_GATEWAY</c> names the Kv.Gateway.dll of an existing build to use instead.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReleasedBuild
 {
     /// <summary>The commit of the first release.</summary>

@@ -5,6 +5,7 @@ namespace Kv.Testing.Processes;
 
 /// <summary>An S3 server on loopback, with one bucket and one access key: SeaweedFS, behind a proxy that can simulate outages.</summary>
 /// <remarks>The start takes up to 17 s, mostly idle, so the tests of a class should share a server, each with its own prefix.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class S3Server : IAsyncDisposable
 {
     /// <summary>The need that tests name to <see cref="Prerequisites"/>.</summary>

@@ -1,9 +1,9 @@
-using System.ComponentModel;
 using System.Runtime.InteropServices;
 
 namespace Kv.Testing.Processes;
 
 /// <summary>Sends POSIX signals for which .NET has no API.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class Signals
 {
     /// <summary>SIGKILL: ends a process immediately.</summary>

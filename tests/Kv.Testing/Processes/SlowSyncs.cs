@@ -9,6 +9,7 @@ namespace Kv.Testing.Processes;
 /// The kernel intercepts the system calls, so Go and .NET programs are treated alike. Each call waits by itself, so any number of syncs overlap. After the
 /// delay, the real sync follows. The processes inherit the filter from a thread that does nothing but start them.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlowSyncs : IDisposable
 {
     private static readonly TimeSpan s_longestWait = TimeSpan.FromMilliseconds(100);

@@ -8,6 +8,7 @@ namespace Kv.Testing.Processes;
 /// It exists in a user and mount namespace, which needs no root if unprivileged namespaces are allowed. An idle process keeps the namespace alive;
 /// the disk disappears when that process exits.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SmallDisk : IAsyncDisposable
 {
     private readonly Process _keeper;

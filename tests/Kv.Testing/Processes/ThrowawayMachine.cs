@@ -5,6 +5,7 @@ namespace Kv.Testing.Processes;
 /// Its file system is an in-memory overlay over this machine's, it has its own loopback network, and its first process is systemd. Requires root and
 /// namespaces.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ThrowawayMachine
 {
     private const string Boot = """

@@ -12,6 +12,7 @@ namespace Kv.Testing.Raft;
 /// grows with the number of events and not with the length of the logs. The five safety properties are those in figure 3 of the Raft paper.
 /// </remarks>
 /// <param name="origin">The index of a snapshot that all nodes begin with, 0 for none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftInvariants(ulong origin = 0)
 {
     private readonly Dictionary<ulong, ulong> _leaders = [];

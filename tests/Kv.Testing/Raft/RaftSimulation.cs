@@ -11,6 +11,7 @@ namespace Kv.Testing.Raft;
 /// durable on a quorum, that a read never returns an index below any node's commit index at the time of the request, and that state machines are equal at
 /// equal indexes.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftSimulation
 {
     private const int TickUnits = 10;

@@ -1,6 +1,7 @@
 namespace Kv.Testing.Raft;
 
 /// <summary>The kinds and rates of a simulation's faults. Times are in ticks of the nodes' clocks.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RaftSimulationOptions
 {
     /// <summary>Number of initial voters.</summary>

@@ -4,6 +4,7 @@ namespace Kv.Testing.Raft;
 
 /// <summary>Decides whether each message between numbered nodes is lost, duplicated, delayed, reordered or blocked by a partition.</summary>
 /// <remarks>It only decides; the simulation delivers. Delays are in the simulation's units.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimRaftNetwork(Prng random)
 {
     private readonly HashSet<(ulong From, ulong To)> _cut = [];

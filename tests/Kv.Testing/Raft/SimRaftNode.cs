@@ -8,6 +8,7 @@ namespace Kv.Testing.Raft;
 /// The disk keeps encoded events and snapshots; everything else is lost in a crash. The state machine is a running hash over all applied entries,
 /// which is enough to tell whether two nodes applied the same entries.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimRaftNode(RaftConfig config)
 {
     /// <summary>The node.</summary>

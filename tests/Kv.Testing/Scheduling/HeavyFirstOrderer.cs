@@ -4,6 +4,7 @@ using Xunit.v3;
 namespace Kv.Testing.Scheduling;
 
 /// <summary>Starts heavy classes first, so that a run does not end with one long class on an otherwise idle machine.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HeavyFirstOrderer : ITestCollectionOrderer
 {
     /// <inheritdoc/>

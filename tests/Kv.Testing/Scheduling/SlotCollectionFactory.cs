@@ -5,6 +5,7 @@ namespace Kv.Testing.Scheduling;
 
 /// <summary>Gives each test class a collection of its own, as xUnit does by default, with a <see cref="TestSlot"/> as the collection's fixture.</summary>
 /// <remarks>Directory.Build.targets installs it in the test projects. A class with its own <c>[Collection]</c> takes the fixtures of that definition.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlotCollectionFactory(IXunitTestAssembly testAssembly) : TestCollectionFactoryBase(testAssembly)
 {
     /// <inheritdoc/>

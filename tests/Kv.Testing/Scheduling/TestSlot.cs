@@ -9,6 +9,7 @@ namespace Kv.Testing.Scheduling;
 /// A slot is an exclusive lock on a file in <c>artifacts/test-slots</c>, which the system releases even if the test process is killed.
 /// The class waits before its fixtures and tests begin, so the wait counts against no timeout.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public class TestSlot : IAsyncLifetime
 {
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(20);

@@ -9,7 +9,7 @@ using Xunit;
 namespace Kv.Actors.Tests.Bootstrap;
 
 /// <summary>Tests on real file systems that a data directory restored from a file copy is detected, and that nothing else is mistaken for a copy.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class CopiedDirectoryTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("kv-copied-").FullName;

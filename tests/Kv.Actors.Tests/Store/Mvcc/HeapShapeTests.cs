@@ -15,7 +15,7 @@ namespace Kv.Actors.Tests.Mvcc;
 /// </remarks>
 [CollectionDefinition(nameof(HeapShapeTests), DisableParallelization = true)]
 [Collection(nameof(HeapShapeTests))]
-[SystemTier]
+[SystemTier(Suite.Operations)]
 public sealed class HeapShapeTests
 {
     private const int Keys = 300_000, RequestBytes = 4000;

@@ -5,7 +5,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Commands.ImportZooKeeper;
 
 /// <summary>Tests the command's calls to a real member.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class ImportIntoMemberTests : IDisposable
 {
     private readonly SampleDirectory _sample = new();

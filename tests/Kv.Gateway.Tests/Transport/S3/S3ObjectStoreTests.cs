@@ -9,7 +9,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.S3;
 
 /// <summary>The store against a real S3 server.</summary>
-[SystemTier]
+[SystemTier(Suite.Core)]
 public sealed class S3ObjectStoreTests(S3ObjectStoreTests.SharedServer shared) : ObjectStoreSpec, IClassFixture<S3ObjectStoreTests.SharedServer>
 {
     private readonly string _location = $"s3://{S3Server.Bucket}/{Guid.NewGuid():N}";

@@ -7,8 +7,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 namespace Kv.Gateway.Tests.Services;
 
 /// <summary>Compares the time of writes with that of password checks. A slow disk could change the result, so it is in the system tier.</summary>
-[SystemTier]
-[Timed]
+[SystemTier(Suite.Timing)]
 public sealed class PasswordFloodTests
 {
     [Fact]

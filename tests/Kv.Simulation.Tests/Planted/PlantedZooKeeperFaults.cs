@@ -22,7 +22,7 @@ internal static class PlantedZooKeeperFaults
     {
         Faults = faults | FaultKinds.ZooKeeper,
         FaultTime = TimeSpan.FromSeconds(8),
-        Plant = world => plant(world.ZooKeeper!),
+        Plant = world => plant((ZooScenario)world.ZooKeeper!),
     };
 
     private static int XidOf(byte[] frame) => BinaryPrimitives.ReadInt32BigEndian(frame);

@@ -1,4 +1,3 @@
-using System.Runtime.ExceptionServices;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.State;
@@ -80,29 +79,11 @@ internal sealed class SimRun
     public static SimReport Run(ulong seed, SimPlan plan, Trace? trace = null) =>
         OnThread(() => plan.Faults.HasFlag(FaultKinds.Recovery) ? RecoveryRun.Run(seed, plan, trace) : new SimRun(seed, plan.ForSeed(seed), trace).Run());
 
-    /// <summary>Runs a simulation on its own thread. Without a synchronization context or a task scheduler, every continuation stays on that thread.</summary>
+    /// <summary>Runs a simulation on a <see cref="SimThread"/>, with Akka's default settings cached.</summary>
     public static T OnThread<T>(Func<T> run)
     {
         ParsedOnce.Install();
-        T? result = default;
-        ExceptionDispatchInfo? failure = null;
-        var thread = new Thread(() =>
-        {
-            try
-            {
-                result = run();
-            }
-#pragma warning disable CA1031 // passed unchanged to the caller's thread
-            catch (Exception e)
-#pragma warning restore CA1031
-            {
-                failure = ExceptionDispatchInfo.Capture(e);
-            }
-        }, 16 << 20);
-        thread.Start();
-        thread.Join();
-        failure?.Throw();
-        return result!;
+        return SimThread.Run(run);
     }
 
     private SimReport Run()
@@ -389,7 +370,7 @@ internal sealed class SimRun
 
         exits += string.Concat(_faults.Accidents.Select(static accident => $"\n  {accident}"));
         return $"seed {_world.Setup.Seed} at {_world.Timeline.Now / 1e7:F6} s of {_world.Setup}{exits}\n"
-            + $"  see it again: dotnet run -c Release --project tests/Kv.Simulation -- replay {_world.Setup.Seed}{_world.Setup.Plan.Arguments}";
+            + $"  see it again: dotnet run -c Release --project tests/Kv.Simulation.Tests -- replay {_world.Setup.Seed}{_world.Setup.Plan.Arguments}";
     }
 
     private sealed class WorldClock(SimWorld world) : TimeProvider

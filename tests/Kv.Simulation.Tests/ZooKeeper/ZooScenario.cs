@@ -10,7 +10,7 @@ using Kv.Simulation.Machines;
 namespace Kv.Simulation.ZooKeeper;
 
 /// <summary>Serves ZooKeeper's protocol on each member as the gateway does, runs its clients, and checks their history.</summary>
-internal sealed class ZooScenario : IConnectionLog
+internal sealed class ZooScenario : IProtocolScenario, IConnectionLog
 {
     public const int MaxTimeoutMs = 10_000;
 

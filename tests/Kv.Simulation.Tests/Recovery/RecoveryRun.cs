@@ -122,6 +122,6 @@ internal sealed class RecoveryRun
         var exits = _world.Machines.Where(static m => m.LastExit is not null).Select(static m => $"n{m.Number} last exited by itself: {m.LastExit}");
         return string.Create(CultureInfo.InvariantCulture, $"seed {_world.Setup.Seed} at {_world.Timeline.Now / 1e7:F6} s; {_deployment}\n  ")
             + string.Join("\n  ", _deployment.Story.Concat(exits))
-            + $"\n  see it again: dotnet run -c Release --project tests/Kv.Simulation -- replay {_world.Setup.Seed}{_world.Setup.Plan.Arguments}";
+            + $"\n  see it again: dotnet run -c Release --project tests/Kv.Simulation.Tests -- replay {_world.Setup.Seed}{_world.Setup.Plan.Arguments}";
     }
 }

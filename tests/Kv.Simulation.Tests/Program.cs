@@ -4,7 +4,6 @@ using Kv.Simulation.Planted;
 namespace Kv.Simulation;
 
 /// <summary>Runs seeds from the command line, and the tests for <c>dotnet test</c>.</summary>
-/// <remarks>Top-level statements are avoided: their class has no namespace, and conflicts with an application's own <c>Program</c>.</remarks>
 internal static class Program
 {
     private static int Main(string[] args)

@@ -1,1 +1,0 @@
-[assembly: Kv.Testing.SystemTier]
