@@ -19,6 +19,9 @@ public sealed partial class ComparisonTests
     [GeneratedRegex(@"^\| (?:`--(?<name>[^`]+)`|(?<name>[A-Z]\w+\.\w+)) \| (?<level>[a-z ]+) \| ?(?<note>.*)\|$", RegexOptions.Multiline)]
     private static partial Regex Row { get; }
 
+    [GeneratedRegex(@"(?<=^- .*)`(?:--)?(?<name>[\w.-]+)`", RegexOptions.Multiline)]
+    private static partial Regex ListedName { get; }
+
     [Fact]
     public void Every_flag_has_a_row_that_says_whether_it_works()
     {
@@ -50,7 +53,18 @@ public sealed partial class ComparisonTests
             Rows().Keys.Where(static name => name.Contains('.', StringComparison.Ordinal)).Order(StringComparer.Ordinal));
     }
 
-    private static Dictionary<string, (string Level, string Note)> Rows() =>
-        Row.Matches(File.ReadAllText(Path.Combine(Repository.Root, "docs", "reference", "etcd.md")))
+    /// <summary>Reads the tables' rows, and a row for each name in the lists of the last section. A name that occurs twice is an error.</summary>
+    private static Dictionary<string, (string Level, string Note)> Rows()
+    {
+        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "reference", "etcd.md"));
+        var rows = Row.Matches(page)
             .ToDictionary(static row => row.Groups["name"].Value, static row => (row.Groups["level"].Value, row.Groups["note"].Value.Trim()));
+        var lastSection = page.IndexOf("## The same as in etcd", StringComparison.Ordinal);
+        foreach (Match listed in ListedName.Matches(page, lastSection))
+        {
+            rows.Add(listed.Groups["name"].Value, ("same", ""));
+        }
+
+        return rows;
+    }
 }
