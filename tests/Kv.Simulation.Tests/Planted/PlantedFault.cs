@@ -6,7 +6,7 @@ namespace Kv.Simulation.Planted;
 /// <param name="Name">What is wrong.</param>
 /// <param name="How">How it is planted.</param>
 /// <param name="Plan">The faults under which it shows.</param>
-/// <param name="Near">The first seed that exposed it when it was added. Tests start there to save time.</param>
+/// <param name="Near">A seed that has exposed it. Tests start their search there, so update it when the search becomes slow.</param>
 internal sealed record PlantedFault(string Name, string How, SimPlan Plan, ulong Near)
 {
     /// <summary>The start of the message of the check that must find it; empty if any check may.</summary>

@@ -54,7 +54,7 @@ internal static class PlantedFaults
         new("a snapshot is made of two states", "snapshots have the keys of the one taken before, and the rest of now",
             Cluster(FaultKinds.None, MixesSnapshots), 1),
         new("a member votes though its disk is an old copy", "handshakes on their way do not say what their sender knows of the receiver's past",
-            SimPlan.Accidents with { Plant = static world => world.Rewrite = HidesThePast }, 42),
+            SimPlan.Accidents with { Plant = static world => world.Rewrite = HidesThePast }, 96),
         new("a copy of a data directory passes for the disk itself", "a simulated disk that does not tell a file from its copies",
             SimPlan.Accidents with { Plant = static world => Each(world, static machine => machine.Disk.TellsCopies = false) }, 49),
         new("a member is removed that is only slow", "a StatefulSet whose number of pods is the number of machines that are not paused",
