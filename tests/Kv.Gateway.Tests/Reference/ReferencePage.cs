@@ -34,9 +34,11 @@ internal sealed partial class ReferencePage
         _ => $"\\{match.Value}",
     });
 
+    /// <summary>Formats a link to the section with this title.</summary>
+    public static string SectionLink(string text, string title) => $"[{text}](#{NotInAnchor.Replace(title, "").Replace(' ', '-').ToLowerInvariant()})";
+
     /// <summary>Adds links to the sections with these titles.</summary>
-    public void Contents(IEnumerable<string> titles) =>
-        Paragraph(string.Join(" ·\n", titles.Select(static title => $"[{title}](#{NotInAnchor.Replace(title, "").Replace(' ', '-').ToLowerInvariant()})")));
+    public void Contents(IEnumerable<string> titles) => Paragraph(string.Join(" ·\n", titles.Select(static title => SectionLink(title, title))));
 
     /// <summary>Adds a heading, and an introduction unless that is empty.</summary>
     public void Section(string title, string introduction = "")

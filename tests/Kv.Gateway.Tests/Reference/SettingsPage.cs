@@ -26,6 +26,30 @@ internal static partial class SettingsPage
 
     private const string Source = "[reference.conf](../../hocon/reference.conf) and [wal-journal.conf](../../hocon/wal-journal.conf)";
 
+    private static readonly (string Key, string Purpose)[] _common =
+    [
+        ("kv.name", "a unique name for the member"),
+        ("kv.data-dir", "the data directory"),
+        ("kv.client.listen-urls", "addresses that accept clients"),
+        ("kv.client.advertise-urls", "addresses that clients are told"),
+        ("kv.peer.listen-urls", "addresses that accept other members"),
+        ("kv.peer.advertise-urls", "addresses that other members use"),
+        ("kv.cluster.initial-members", "all members at the first start"),
+        ("kv.cluster.initial-state", "`existing` to join a cluster"),
+        ("kv.cluster.manage", "automatic repair of members"),
+        ("kv.compaction.auto-retention", "history to keep; unlimited by default"),
+        ("kv.store.quota-bytes", "the store's size limit"),
+        ("kv.backup.continuous.to", "the continuous backup's bucket"),
+        ("kv.backup.directory", "the directory of scheduled backups"),
+        ("kv.client.tls.cert-file", "the certificate shown to clients"),
+        ("kv.client.tls.key-file", "its key"),
+        ("kv.client.tls.trusted-ca-file", "the CA of clients' certificates"),
+        ("kv.peer.tls.cert-file", "the certificate shown to members"),
+        ("kv.peer.tls.key-file", "its key"),
+        ("kv.peer.tls.trusted-ca-file", "the CA of members' certificates"),
+        ("kv.metrics.listen-urls", "separate addresses for metrics and probes"),
+    ];
+
     /// <summary>The contents of the files of defaults.</summary>
     public static IEnumerable<string> Files =>
         ((string[])["reference.conf", "wal-journal.conf"]).Select(static name => File.ReadAllText(Path.Combine(Repository.Root, "hocon", name)));
@@ -34,6 +58,9 @@ internal static partial class SettingsPage
     {
         var sections = Files.SelectMany(CommentedHocon.Read).OrderBy(static section => section.Name, StringComparer.Ordinal).ToList();
         var page = new ReferencePage("Settings", Introduction, Source);
+        page.Section($"The {_common.Length} settings that most operators need");
+        page.Table(["Key", "Purpose"], _common.Select(setting => new[] { LinkTo(setting.Key, sections), setting.Purpose }));
+        page.Section("All settings");
         page.Contents(sections.Select(static section => section.Name));
         foreach (var section in sections)
         {
@@ -48,6 +75,13 @@ internal static partial class SettingsPage
         }
 
         return page.ToString();
+    }
+
+    /// <summary>Links a key to its section. Throws if the setting does not exist.</summary>
+    private static string LinkTo(string key, List<CommentedSection> sections)
+    {
+        var owner = sections.Single(section => section.Settings.Exists(setting => setting.Key == key));
+        return SectionLink(Code(key), owner.Name);
     }
 
     /// <summary>Groups the settings into rows. A setting without a comment shares the row of the preceding comment.</summary>
