@@ -3,10 +3,17 @@ using Xunit;
 
 namespace Kv.Architecture.Tests;
 
-/// <summary>Checks that the manual's pages are short and indexed, and that the sections exist that links and alerts name.</summary>
+/// <summary>Checks that the manual's pages are short and indexed, and that the sections, tests and examples exist that they name.</summary>
 public sealed partial class ManualTests
 {
     private const int MaxWords = 3_000;
+    private const string Guarantees = "docs/reference/guarantees.md";
+
+    [GeneratedRegex(@"`(?<class>\w+Tests)\.(?<method>\w+)`")]
+    private static partial Regex TestName { get; }
+
+    [GeneratedRegex("```csharp(?<code>.*?)```", RegexOptions.Singleline)]
+    private static partial Regex Example { get; }
 
     [GeneratedRegex(@"\]\((?!https?:)(?<page>[^)#\s]+\.md)?#(?<anchor>[^)]+)\)")]
     private static partial Regex SectionLink { get; }
@@ -27,7 +34,7 @@ public sealed partial class ManualTests
     public void No_page_exceeds_the_word_limit(string folder)
     {
         var findings = Pages(folder)
-            .Select(static page => (page.Path, Words: page.Text.Split([' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Length))
+            .Select(static page => (page.Path, Words: Words(page.Text).Length))
             .Where(static page => page.Words > MaxWords)
             .Select(static page => $"{page.Path} has {page.Words} words")
             .ToList();
@@ -70,6 +77,37 @@ public sealed partial class ManualTests
         Assert.NotEmpty(advice);
         Assert.All(advice, static match => Assert.Contains(match.Groups["title"].Value, Titles(match.Groups["page"].Value)));
     }
+
+    [Fact]
+    public void The_readme_has_at_most_130_lines() => Assert.InRange(SourceTree.Read("README.md").AsSpan().Count('\n'), 1, 130);
+
+    [Fact]
+    public void The_readme_s_examples_are_in_a_compiled_file()
+    {
+        var compiled = string.Join(' ', Words(SourceTree.Read("tests/Kv.Extensions.Examples.Tests/ReadmeTests.cs")));
+        var examples = Example.Matches(SourceTree.Read("README.md")).Select(static match => string.Join(' ', Words(match.Groups["code"].Value))).ToList();
+        Assert.Equal(4, examples.Count);
+        Assert.All(examples, example => Assert.Contains(example, compiled, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void The_guarantees_have_at_most_1200_words() => Assert.InRange(Words(SourceTree.Read(Guarantees)).Length, 1, 1_200);
+
+    [Fact]
+    public void Every_test_that_a_guarantee_names_is_there()
+    {
+        var tests = SourceTree.Of("tests");
+        var names = TestName.Matches(SourceTree.Read(Guarantees)).ToList();
+        Assert.NotEmpty(names);
+        var findings = names.Where(name => !tests.Any(file => Declares(file, name))).Select(static name => name.Value).ToList();
+        Assert.True(findings.Count == 0, SourceTree.Report($"In {Guarantees}, name the test that checks the promise now:", findings));
+
+        static bool Declares(SourceFile file, Match name) =>
+            file.Name.StartsWith($"{name.Groups["class"].Value}.", StringComparison.Ordinal)
+            && file.Code.Contains($" {name.Groups["method"].Value}(", StringComparison.Ordinal);
+    }
+
+    private static string[] Words(string text) => text.Split([' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
     private static List<SourceFile> Pages(string folder)
     {
