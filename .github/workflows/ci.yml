@@ -1,4 +1,4 @@
-# The stages of .ci/run, each in a job of its own. The soak tier runs at night.
+# The stages and suites of `.ci/run full`, each in a job of its own. The soak tier runs at night.
 name: CI
 
 on:
@@ -30,21 +30,31 @@ jobs:
 
   # The tests expect the clients of Debian 12. They mount file systems and create namespaces, so the container is privileged.
   system:
+    name: ${{ matrix.suite }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
       image: buildpack-deps:bookworm
       options: --privileged --init
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: [core, operations, dotnet, browser, packages, kubernetes, programs, releases, timing, aspnetcore]
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the tests build earlier releases
       - uses: ./.github/actions/setup
-      - run: .ci/run system
+      - uses: actions/cache@v4
+        if: matrix.suite == 'core' || matrix.suite == 'releases'
+        with:
+          path: ~/.cache/kvactors/released-*
+          key: released-${{ matrix.suite }}-${{ hashFiles('.ci/build-release', 'tests/Kv.Testing/Processes/ReleasedBuild.cs', 'tests/Kv.AkkaApplication/*.cs*') }}
+      - run: .ci/run ${{ matrix.suite }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: system
+          name: ${{ matrix.suite }}
           path: |
             artifacts/logs
             artifacts/test-results

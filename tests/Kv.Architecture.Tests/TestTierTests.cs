@@ -7,7 +7,9 @@ namespace Kv.Architecture.Tests;
 public sealed partial class TestTierTests
 {
     /// <summary>Projects whose tests are all in the system tier.</summary>
-    private static readonly string[] _systemProjects = ["Kv.Interop", "Kv.Chaos"];
+    internal static readonly string[] SystemProjects = ["Kv.Interop", "Kv.Chaos"];
+
+    private static readonly string[] _helperProjects = ["Kv.Testing", "Kv.TestSupport", "Kv.Simulation"];
 
     /// <summary>Files that need values which differ between runs, with the reason.</summary>
     private static readonly Dictionary<string, string> _unseeded = new()
@@ -43,8 +45,8 @@ public sealed partial class TestTierTests
     [Fact]
     public void The_default_tier_starts_no_process_and_skips_nothing()
     {
-        var shared = SourceTree.Of("tests/Kv.Testing");
-        var findings = TestProjects().Except(_systemProjects).SelectMany(project => Misplaced([.. shared, .. SourceTree.Of($"tests/{project}")])).ToList();
+        var shared = _helperProjects.SelectMany(static project => SourceTree.Of($"tests/{project}")).ToList();
+        var findings = TestProjects().Except(SystemProjects).SelectMany(project => Misplaced([.. shared, .. SourceTree.Of($"tests/{project}")])).ToList();
         Assert.True(findings.Count == 0, SourceTree.Report("Mark these classes with [SystemTier], or move those tests into a class that has it:", findings));
     }
 
@@ -55,7 +57,7 @@ public sealed partial class TestTierTests
     [InlineData("", "Assert.Skip(\"no root\")", 1)]
     [InlineData("", "Server.Repository()", 0)]
     [InlineData("", "Log(\"Cluster\") /* Server */", 0)]
-    [InlineData("[SystemTier]\n[Heavy]\n", "new Cluster()", 0)]
+    [InlineData("[SystemTier(Suite.Core)]\n[Heavy]\n", "new Cluster()", 0)]
     public void A_process_is_found_through_helpers(string attributes, string statement, int expected)
     {
         SourceFile[] files =
@@ -68,13 +70,9 @@ public sealed partial class TestTierTests
     }
 
     [Fact]
-    public void A_system_project_marks_its_whole_assembly() => Assert.All(_systemProjects, static project =>
-        Assert.Contains("[assembly: Kv.Testing.SystemTier]", SourceTree.Read($"tests/{project}/AssemblyInfo.cs"), StringComparison.Ordinal));
-
-    [Fact]
     public void No_test_draws_its_own_seed()
     {
-        var uses = TestProjects().Append("Kv.Testing").Except(["Kv.Architecture.Tests"])
+        var uses = TestProjects().Concat(_helperProjects).Except(["Kv.Architecture.Tests"])
             .SelectMany(static project => SourceTree.Of($"tests/{project}"))
             .SelectMany(static file => Unseeded.Matches(file.Text), static (file, found) => (file.Path, Line: file.LineOf(found.Index), found.Value))
             .ToList();
@@ -92,7 +90,7 @@ public sealed partial class TestTierTests
         Assert.True(isNamed || project.EndsWith(".Tests", StringComparison.Ordinal), $"Directory.Solution.targets does not run {project}");
     });
 
-    private static IEnumerable<string> TestProjects() => Directory.EnumerateDirectories(Path.Combine(SourceTree.Root, "tests"))
+    internal static IEnumerable<string> TestProjects() => Directory.EnumerateDirectories(Path.Combine(SourceTree.Root, "tests"))
         .SelectMany(static folder => Directory.EnumerateFiles(folder, "*.csproj"))
         .Where(static path => File.ReadAllText(path).Contains("<IsTestProject>true<", StringComparison.Ordinal))
         .Select(static path => Path.GetFileNameWithoutExtension(path));
@@ -109,7 +107,7 @@ public sealed partial class TestTierTests
             from type in TopLevelClass.Matches(file.Code)
             where type.Groups["name"].Value.EndsWith("Tests", StringComparison.Ordinal)
             where !type.Groups["modifiers"].Value.Contains("static", StringComparison.Ordinal)
-            where !type.Groups["attributes"].Value.Contains("[SystemTier]", StringComparison.Ordinal)
+            where !type.Groups["attributes"].Value.Contains("[SystemTier(", StringComparison.Ordinal)
             select $"{file.Path}:{file.LineOf(use.Index)} uses {use.Value}";
     }
 

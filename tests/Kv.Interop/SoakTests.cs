@@ -64,12 +64,13 @@ public sealed class SoakTests : IDisposable
     public async Task Tests_that_measure_time_have_their_own_steps()
     {
         await CopyScriptAsync();
-        await File.WriteAllTextAsync(Path.Combine(Clone, "tests", "Kv.Chaos", "Added.cs"), "[Timed] class A; [Timed(RunsAlone = true)] class B;");
+        string[] classes = ["[SystemTier(Suite.Timing)] class A;", "[SystemTier(Suite.Timing, RunsAlone = true)] class B;"];
+        await File.WriteAllLinesAsync(Path.Combine(Clone, "tests", "Kv.Chaos", "Added.cs"), classes);
 
         (await SoakAsync("", "--only=tests")).Succeeded();
 
         var filters = Calls.Select(static call => call.Split([" --filter ", " -- "], StringSplitOptions.None)[1]);
-        Assert.Equal(["Timed!=true&Timed!=alone", "Timed=true", "Timed=alone"], filters);
+        Assert.Equal(["Suite!=timing", "Suite=timing&Alone=false", "Suite=timing&Alone=true"], filters);
     }
 
     [InteropFact("actionlint")]

@@ -10,11 +10,26 @@ namespace Kv.Chaos.Tests;
 [SystemTier(Suite.Core)]
 public sealed class UpdateTests(ITestOutputHelper output)
 {
+    [Fact]
+    public Task Clients_lose_nothing_while_members_are_updated_one_by_one_and_one_goes_back() => UpdateAsync(ReleasedBuild.Latest, output);
+
+    /// <summary>The files <c>PublicApi.txt</c> list only the types that are meant for users, but every public type has shipped in a package.</summary>
     [Theory]
-    [InlineData(ReleasedBuild.Latest)]
-    [InlineData(ReleasedBuild.LastOfFormat1)]
-    [InlineData(ReleasedBuild.First)]
-    public async Task Clients_lose_nothing_while_members_are_updated_one_by_one_and_one_goes_back(string release)
+    [InlineData("Kv.Actors.dll")]
+    [InlineData("Kv.Gateway.dll")]
+    [InlineData("Kv.Persistence.dll")]
+    public async Task Every_public_name_of_the_latest_release_still_exists(string assembly)
+    {
+        // KvServer.Assembly() may be a native program, which has no metadata.
+        var folder = new DirectoryInfo(AppContext.BaseDirectory);
+        var current = PublicNames.Of(Path.Combine(KvServer.Repository(), "Kv.Gateway", "bin", folder.Parent!.Name, folder.Name, assembly));
+        var released = PublicNames.Of(Path.Combine(Path.GetDirectoryName(await ReleasedBuild.AssemblyAsync(ReleasedBuild.Latest))!, assembly));
+
+        Assert.NotEmpty(released);
+        Assert.Empty(released.Except(current));
+    }
+
+    private static async Task UpdateAsync(string release, ITestOutputHelper output)
     {
         var report = await ChaosRun.RunAsync(new ChaosOptions
         {
@@ -35,38 +50,34 @@ public sealed class UpdateTests(ITestOutputHelper output)
         Assert.True(round.Known > 100, $"too little was done to prove anything: {round}");
     }
 
-    [Theory]
-    [InlineData(ReleasedBuild.LastOfFormat1)]
-    [InlineData(ReleasedBuild.First)]
-    public async Task A_release_refuses_a_directory_of_format_2_and_changes_nothing(string release)
+    /// <summary>The releases before the latest.</summary>
+    [Heavy]
+    [SystemTier(Suite.Releases)]
+    public sealed class OlderReleases(ITestOutputHelper output)
     {
-        await using var server = KvServer.Prepare("one");
-        var archive = Path.Combine(KvServer.Repository(), "tests", "Kv.Interop", "DataFormats", "format-2", "one.tar.gz");
-        (await Command.RunAsync("tar", ["-xzf", archive, "-C", server.Scratch])).Succeeded();
-        Directory.Move(Path.Combine(server.Scratch, "one"), server.DataDir);
-        var files = new DataFiles(server.DataDir);
-        var before = files.Digest();
+        [Theory]
+        [InlineData(ReleasedBuild.LastWithoutTenants)]
+        [InlineData(ReleasedBuild.LastOfFormat1)]
+        [InlineData(ReleasedBuild.First)]
+        public Task Clients_lose_nothing_while_members_are_updated_one_by_one_and_one_goes_back(string release) => UpdateAsync(release, output);
 
-        server.Build = await ReleasedBuild.AssemblyAsync(release);
-        var refused = await Assert.ThrowsAsync<InvalidOperationException>(server.LaunchAsync);
-        output.WriteLine(refused.Message);
-        Assert.Contains("its format is 2, this program reads 1", refused.Message, StringComparison.Ordinal);
-        Assert.Equal(before, files.Digest());
-    }
+        [Theory]
+        [InlineData(ReleasedBuild.LastOfFormat1)]
+        [InlineData(ReleasedBuild.First)]
+        public async Task A_release_refuses_a_directory_of_format_2_and_changes_nothing(string release)
+        {
+            await using var server = KvServer.Prepare("one");
+            var archive = Path.Combine(KvServer.Repository(), "tests", "Kv.Interop", "DataFormats", "format-2", "one.tar.gz");
+            (await Command.RunAsync("tar", ["-xzf", archive, "-C", server.Scratch])).Succeeded();
+            Directory.Move(Path.Combine(server.Scratch, "one"), server.DataDir);
+            var files = new DataFiles(server.DataDir);
+            var before = files.Digest();
 
-    /// <summary>The files <c>PublicApi.txt</c> list only the types that are meant for users, but every public type has shipped in a package.</summary>
-    [Theory]
-    [InlineData("Kv.Actors.dll")]
-    [InlineData("Kv.Gateway.dll")]
-    [InlineData("Kv.Persistence.dll")]
-    public async Task Every_public_name_of_the_latest_release_still_exists(string assembly)
-    {
-        // KvServer.Assembly() may be a native program, which has no metadata.
-        var folder = new DirectoryInfo(AppContext.BaseDirectory);
-        var current = PublicNames.Of(Path.Combine(KvServer.Repository(), "Kv.Gateway", "bin", folder.Parent!.Name, folder.Name, assembly));
-        var released = PublicNames.Of(Path.Combine(Path.GetDirectoryName(await ReleasedBuild.AssemblyAsync(ReleasedBuild.Latest))!, assembly));
-
-        Assert.NotEmpty(released);
-        Assert.Empty(released.Except(current));
+            server.Build = await ReleasedBuild.AssemblyAsync(release);
+            var refused = await Assert.ThrowsAsync<InvalidOperationException>(server.LaunchAsync);
+            output.WriteLine(refused.Message);
+            Assert.Contains("its format is 2, this program reads 1", refused.Message, StringComparison.Ordinal);
+            Assert.Equal(before, files.Digest());
+        }
     }
 }

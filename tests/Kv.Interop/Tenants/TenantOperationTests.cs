@@ -6,32 +6,11 @@ using static Kv.Interop.Tenants.TreeSession;
 
 namespace Kv.Interop.Tenants;
 
-/// <summary>Tenants in updates and restores, and on ZooKeeper's port.</summary>
+/// <summary>Tenants in restores, and on ZooKeeper's port.</summary>
 [SystemTier(Suite.Core)]
 public sealed class TenantOperationTests
 {
     private readonly int _port = FreePorts.Next();
-
-    [InteropFact("etcdctl")]
-    public async Task A_tenant_is_refused_while_a_member_runs_the_previous_release_which_can_return_until_the_first_tenant()
-    {
-        var previous = await ReleasedBuild.AssemblyAsync(ReleasedBuild.Latest);
-        await using var members = await ProcessCluster.StartAsync(3);
-        await RestartAsync(previous);
-        Assert.Contains("update or start c", await members[0].RunAsync("refused kvactors tenant add shop --prefix shop/"), StringComparison.Ordinal);
-
-        await RestartAsync(build: null);
-        await members[2].RunAsync("kvactors tenant add shop --prefix shop/");
-        var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => RestartAsync(previous));
-        Assert.Contains("need kvactors 0.3.0 or later", refused.Message, StringComparison.Ordinal);
-
-        async Task RestartAsync(string? build)
-        {
-            await members[2].TerminateAsync();
-            members[2].Build = build;
-            await members[2].LaunchAsync();
-        }
-    }
 
     [InteropFact("etcdctl")]
     public async Task Tenants_are_in_snapshots_and_in_the_continuous_backup()

@@ -4,7 +4,7 @@ using Xunit;
 namespace Kv.Interop.ZooKeeper;
 
 /// <summary>Runs programs that depend on ZooKeeper against three processes, under each <see cref="Fault"/>.</summary>
-[SystemTier(Suite.Core)]
+[SystemTier(Suite.Programs)]
 public sealed class ZooKeeperFaultTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan _sessionTimeout = TimeSpan.FromSeconds(15);

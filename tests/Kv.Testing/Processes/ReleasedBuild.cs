@@ -1,10 +1,8 @@
-using System.Security.Cryptography;
-
 namespace Kv.Testing.Processes;
 
 /// <summary>Provides released builds of the server. Every later build must read their data and work in a cluster with them.</summary>
 /// <remarks>
-/// Each release is built once from the repository's history, into <c>artifacts</c>.
+/// Each release is built once from the repository's history, into <c>~/.cache/kvactors</c>.
 /// <c>KV_RELEASED_GATEWAY</c> names the Kv.Gateway.dll of an existing build to use instead.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -13,8 +11,11 @@ public static class ReleasedBuild
     /// <summary>The commit of the first release.</summary>
     public const string First = "ddbda3be2724770782b931db5d8c25825b437be8";
 
-    /// <summary>The commit of the latest release before this one, 0.2.0.</summary>
-    public const string Latest = "94b935b1b1da96b466cae11f139ff8455280e43b";
+    /// <summary>The commit of the latest release, 0.3.0.</summary>
+    public const string Latest = "660c98147f10b1e51ae33682a73a31db58b102ff";
+
+    /// <summary>The commit of release 0.2.0, the last without tenants.</summary>
+    internal const string LastWithoutTenants = "94b935b1b1da96b466cae11f139ff8455280e43b";
 
     /// <summary>The commit of release 0.1.0, the last that writes data format 1.</summary>
     internal const string LastOfFormat1 = "2abedf178c6ab20f431e2acac789263b93619986";
@@ -30,28 +31,18 @@ public static class ReleasedBuild
             return File.Exists(given) ? Path.GetFullPath(given) : throw new InvalidOperationException($"{Variable} names {given}, which does not exist");
         }
 
-        return await BuildAsync(commit, "Kv.Gateway", $"released-{commit[..8]}");
+        return await BuildAsync(commit);
     }
 
     /// <summary>Builds a project of this checkout against a release that does not contain it, and returns the path of its assembly.</summary>
     /// <param name="commit">The release.</param>
     /// <param name="project">The project's folder in the repository.</param>
     /// <exception cref="InvalidOperationException">The history does not go back that far, or the build failed.</exception>
-    public static Task<string> ProjectAsync(string commit, string project)
-    {
-        var sources = Directory.GetFiles(Path.Combine(KvServer.Repository(), project)).Order(StringComparer.Ordinal).SelectMany(File.ReadAllBytes);
-        return BuildAsync(commit, project, $"released-{commit[..8]}-{Convert.ToHexStringLower(SHA256.HashData([.. sources]))[..8]}");
-    }
+    public static Task<string> ProjectAsync(string commit, string project) => BuildAsync(commit, project);
 
-    private static async Task<string> BuildAsync(string commit, string project, string name)
+    private static async Task<string> BuildAsync(string commit, params string[] arguments)
     {
-        var (repository, assembly) = (KvServer.Repository(), $"{project}/bin/Debug/net10.0/{Path.GetFileName(project)}.dll");
-        var built = Path.Combine(repository, "artifacts", name);
-        if (File.Exists(Path.Combine(built, assembly)))
-        {
-            return Path.Combine(built, assembly);
-        }
-
+        var repository = KvServer.Repository();
         Prerequisites.Require("history");
         if ((await Command.RunAsync("git", ["-C", repository, "cat-file", "-e", $"{commit}^{{commit}}"])) is { ExitCode: not 0 } missing)
         {
@@ -61,8 +52,7 @@ public static class ReleasedBuild
         }
 
         var script = Path.Combine(repository, ".ci", "build-release");
-        var build = await Command.RunAsync("bash", [script, commit, project, built], limit: TimeSpan.FromMinutes(15));
-        build.Succeeded();
-        return Path.Combine(built, assembly);
+        var build = await Command.RunAsync("bash", [script, commit, .. arguments], limit: TimeSpan.FromMinutes(15));
+        return build.Succeeded().TrimEnd('\n');
     }
 }
