@@ -304,7 +304,7 @@ public static class EtcdFlags
             Yes("bcrypt-cost", Count, Auth, "kv.auth.bcrypt-cost", "Cost of hashing a password with bcrypt, 4 to 31."),
             Yes("auth-token-ttl", Count, Auth, "kv.auth.token-ttl-seconds", "Seconds after its last use at which a simple token expires."),
 
-            Never("enable-pprof", Bool, "false", Monitoring, "Serves Go's profiles. Use dotnet-trace, dotnet-counters and dotnet-gcdump instead."),
+            Never("enable-pprof", Bool, "false", Monitoring, "Serves Go's profiles. Use perf instead, or dotnet-trace with the .NET runtime."),
             Yes("enable-ui", Bool, Monitoring, "kv.ui.enabled", "Serves the web UI at /ui/ on the client URLs."),
             Yes("metrics", Choice, Monitoring, "kv.metrics.level", "basic, or extensive, which adds histograms of call durations.") with { Choices =
                 ["basic", "extensive"] },
