@@ -46,11 +46,6 @@ public class SlowDiskTests
         Assert.Contains(reports, static report => report.Faults.ContainsKey(DiskOverload.Name));
     }
 
-    /// <summary>Two of four voters need a snapshot from a slow disk. The leader read the same chunks again and again, and nothing was committed.</summary>
-    [Fact]
-    public void Snapshots_reach_the_members_that_an_overloaded_cluster_needs_for_its_quorum() =>
-        Assert.Contains(DiskOverload.Name, SimRun.Run(210, SimPlan.Cluster with { Faults = FaultKinds.All | FaultKinds.Overload }).Faults.Keys);
-
     [Fact]
     public void A_leader_whose_disk_alone_freezes_steps_down_within_two_seconds()
     {
@@ -60,7 +55,9 @@ public class SlowDiskTests
             var (idleUntil, ledUntil) = (TimeSpan.Zero, TimeSpan.Zero);
             Run(seed, members: 3, (process, isSlow) =>
             {
-                if (isSlow && process.Raft is { Role: Role.Leader } && (frozen ??= process.Machine) == process.Machine)
+                var leader = isSlow && process.Raft is { Role: Role.Leader } ? process.Machine : null;
+                frozen ??= leader;
+                if (frozen is not null && leader == frozen)
                 {
                     ledUntil = new TimeSpan(process.Machine.World.Timeline.Now);
                     var isIdle = idleUntil == TimeSpan.Zero || !frozen.Drive.IsWritingLog;         // only a write shows that the disk is frozen

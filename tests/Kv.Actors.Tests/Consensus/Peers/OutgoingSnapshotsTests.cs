@@ -33,6 +33,21 @@ public sealed class OutgoingSnapshotsTests : IDisposable
     }
 
     [Fact]
+    public void Two_transfers_take_turns_to_read_their_chunks()
+    {
+        _snapshots.Want(Wanted(2, index: 5), At(0));
+        _snapshots.Want(Wanted(3, index: 5), At(0));
+        _snapshots.TakeNextId(published: 10);
+        var source = Add(index: 10, id: 2, members: [1, 2, 3]);
+        var ack = Ack(source, SnapshotState.Wanted);
+        _snapshots.Acknowledge(ack, At(0));
+        _snapshots.Acknowledge(ack with { From = new NodeId(3) }, At(0));
+
+        var receivers = Enumerable.Range(0, 4).Select(_ => _snapshots.TakeNextChunk()!.Value.Snapshot.Member.Value).ToList();
+        Assert.Equal([2UL, 3UL, 2UL, 3UL], receivers);
+    }
+
+    [Fact]
     public void No_two_files_have_one_id()
     {
         _snapshots.Want(Wanted(2, index: 5), At(0));

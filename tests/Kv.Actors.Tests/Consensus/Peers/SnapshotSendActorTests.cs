@@ -22,6 +22,8 @@ public sealed class SnapshotSendActorTests : PatientTestKit
     private readonly SimDisk _disk = new(1);
     private readonly NodeMetrics _metrics = new(new MetricsRegistry());
     private readonly PublishedState _state = new(At(50));
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.MinValue);       // timestamps of the default date overflow as nanoseconds
+    private readonly HeldReads _reads = new();
     private readonly Recorder _peers;
 
     public SnapshotSendActorTests()
@@ -31,7 +33,7 @@ public sealed class SnapshotSendActorTests : PatientTestKit
         var member = new MemberState(
             new NodeStatus(_self, new ClusterId(9)), _state, new ProposalTable(_self, 0, limit: 10),
             new PeerConnectivity(), new ReceivedSnapshots(_disk, "/snap"));
-        var setup = new PeersSetup(member, new SharedServices(new FakeTimeProvider(), BackgroundExecutor.Threads, _metrics), new PeerLimits())
+        var setup = new PeersSetup(member, new SharedServices(_clock, _reads, _metrics), new PeerLimits())
         {
             Forwards = new ForwardSequence(new Incarnation(7)),
         };
@@ -66,6 +68,29 @@ public sealed class SnapshotSendActorTests : PatientTestKit
         Assert.False((await _peers.NextAsync<RaftCommand.SnapshotReported>()).Delivered);
     }
 
+    /// <summary>Regression: a leader with a slow disk read the same chunks again for each queued acknowledgement, and the transfer never ended.</summary>
+    [Fact]
+    public async Task Acknowledgements_that_are_repeated_during_a_slow_read_cause_only_one_more_read()
+    {
+        await WantAsync(index: 50);
+        var sent = await _peers.NextAsync<PeerCommand.Send>();
+        var offer = Assert.IsType<PeerMessage.SnapshotOffer>(sent.Message);
+        var ack = new PeerMessage.SnapshotAck(offer.Id, 0, SnapshotState.Wanted) { From = new NodeId(2) };
+        _peers.Child.Tell(ack);
+        await UntilAsync(() => _reads.Count == 1);
+
+        for (var i = 0; i < 5; i++)
+        {
+            _clock.Advance(TimeSpan.FromSeconds(1));
+            _peers.Child.Tell(ack);
+            await SettledAsync();
+        }
+
+        _reads.Release();
+        await _peers.NextAsync<PeerCommand.Send>(static send => send.Message is PeerMessage.SnapshotChunk { IsTail: true });
+        Assert.Equal(2, _reads.Count);                         // the snapshot has one chunk
+    }
+
     private static StoreRoot At(ulong index) => new StateMachine(_self, 0).Publish(index, 1) with { ConfState = new ConfState([1, 2]) };
 
     private Task<ActorIdentity> WantAsync(ulong index)
@@ -76,4 +101,26 @@ public sealed class SnapshotSendActorTests : PatientTestKit
 
     /// <summary>Waits until the actor has processed all earlier messages.</summary>
     private Task<ActorIdentity> SettledAsync() => _peers.Child.Ask<ActorIdentity>(new Identify(0), Patience);
+
+    /// <summary>Counts the reads of chunks, and delays them until they are released.</summary>
+    private sealed class HeldReads : BackgroundExecutor
+    {
+        private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private int _count;
+
+        public int Count => Volatile.Read(ref _count);
+
+        public void Release() => _released.SetResult();
+
+        public override async Task<T> Run<T>(string name, Func<T> work, CancellationToken cancel)
+        {
+            if (name == "snapshot chunk")
+            {
+                Interlocked.Increment(ref _count);
+                await _released.Task.ConfigureAwait(false);
+            }
+
+            return await Threads.Run(name, work, cancel).ConfigureAwait(false);
+        }
+    }
 }
