@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.State;
@@ -84,6 +85,25 @@ internal sealed class SimRun
     {
         ParsedOnce.Install();
         return SimThread.Run(run);
+    }
+
+    /// <summary>Returns the condition that members and watchers agree at one moment. A write that has timed out may be applied during the wait.</summary>
+    public static Func<bool> WhenSettled(Func<bool> membersAgree, Func<long> revision, IEnumerable<long> watchedRevisions) =>
+        () => membersAgree() && watchedRevisions.All(watched => watched >= revision());
+
+    /// <summary>Checks the clients' observations. If that takes more than <paramref name="firstSteps"/>, the members' changes are added.</summary>
+    public static CheckResult Decide(RunHistory history, Func<WatchLog> changesOfMembers, long firstSteps)
+    {
+        var limited = history with { MaxSteps = firstSteps };
+        var result = limited.Check();
+        if (result.Order.Verdict != Verdict.Undecided)
+        {
+            return result;
+        }
+
+        // Too many unanswered writes could explain the revisions that no watcher saw. The members' changes only narrow the search.
+        var narrowed = history with { Watches = [.. history.Watches, changesOfMembers()] };
+        return narrowed.Check();
     }
 
     private SimReport Run()
@@ -244,9 +264,8 @@ internal sealed class SimRun
         _zooKeeper?.AwaitCleanup();
         Must(() => Running().All(static node => node.PublishedState.Current.Leases.Count == 0), "does not end leases that nobody keeps");
         Must(MembersAgree, "does not bring its members to one index");
-
-        // A write that has timed out may still be applied meanwhile, so members and watchers must agree at one moment.
-        Must(() => MembersAgree() && _watchers.TrueForAll(watcher => watcher.Reached >= Revision()), "does not bring its watchers to its members' revision");
+        var isSettled = WhenSettled(MembersAgree, Revision, _watchers.Select(static watcher => watcher.Reached));
+        Must(isSettled, "does not bring its watchers to its members' revision");
         _world.Trace?.Write($"all members are at revision {Revision()}");
         _watchEnds = true;
 
@@ -284,15 +303,7 @@ internal sealed class SimRun
             LeasesEndedBy = _history.Mark(),
             LeaseGrace = TimeSpan.FromMinutes(10),
         };
-        var first = whole ? history with { MaxSteps = StepsWithoutMembers } : history;
-        var result = first.Check();
-        if (whole && result.Order.Verdict == Verdict.Undecided)
-        {
-            // Too many unanswered writes could explain the revisions that no watcher saw. The members' changes only narrow the search.
-            var narrowed = history with { Watches = [.. history.Watches, _checker.Changes.AsWatch(_history.Mark())] };
-            result = narrowed.Check();
-        }
-
+        var result = whole ? Decide(history, () => _checker.Changes.AsWatch(_history.Mark()), StepsWithoutMembers) : history.Check();
         if (!result.Ok)
         {
             throw new ViolationException(result.ToString());

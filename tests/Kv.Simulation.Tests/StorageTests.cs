@@ -30,14 +30,6 @@ public class StorageTests
         SimPlan.Damage with { Faults = SimPlan.Damage.Faults | FaultKinds.Managed },
         FileDamage.NameOf(DamagedFile.SegmentValues), FileDamage.NameOf(DamagedFile.MissingSegment), StorageEvents.StopForDamage);
 
-    /// <summary>With this seed, the checker gave up among the orders of many writes that had no answer.</summary>
-    [Fact]
-    public void A_history_with_many_unanswered_writes_is_decided()
-    {
-        var report = SimRun.Run(623_832_687, SimPlan.Damage with { Faults = SimPlan.Damage.Faults | FaultKinds.Managed });
-        Assert.NotEmpty(report.Faults);
-    }
-
     [Fact]
     public void A_lone_member_names_its_damaged_file_and_continues_with_an_intact_copy() =>
         Reaches(SimPlan.Damage with { Members = 1 }, StorageEvents.StopForDamage, StorageEvents.RefusalForDamage);

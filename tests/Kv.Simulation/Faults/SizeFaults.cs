@@ -80,7 +80,7 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     /// not leave. An operator who scales down while members are not ready may have to scale up again. A learner that is lost counts as a voter, because
     /// its promotion may already be in the log.
     /// </summary>
-    private bool IsWell(SimMachine? except)
+    public bool IsWell(SimMachine? except)
     {
         var serving = world.Machines.Where(machine => machine != except && machine is { IsServing: true, IsPaused: false } && world.IsMember(machine)).ToList();
         var isLearnerLost = except is not null && world.MemberOn(except) is { IsLearner: true };

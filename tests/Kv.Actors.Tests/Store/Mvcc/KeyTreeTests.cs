@@ -11,7 +11,7 @@ public sealed class KeyTreeTests
     [Theory]
     [InlineData(1, 40)]         // short keys: equal marks, and keys that are prefixes of others
     [InlineData(2, 4000)]
-    [InlineData(3, 100_000)]    // regression: splitting a first child with keys below its bound misordered the separators
+    [InlineData(3, 100_000)]
     public void Lookups_counts_and_order_match_a_sorted_dictionary_and_old_roots_do_not_change(int seed, int keySpace)
     {
         var random = new Random(seed);
@@ -85,6 +85,7 @@ public sealed class KeyTreeTests
         Assert.All(Enumerable.Range(0, root.Count), child => Assert.Equal(64, root.ChildAt(child).Count));
     }
 
+    /// <summary>Regression: splitting a first child with keys below its bound misordered the separators.</summary>
     [Fact]
     public void Descending_keys_are_all_found()
     {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Kv.Actors.ContinuousBackup;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Settings;
 using Kv.Actors.Tests.Node;
 using Kv.Testing;
@@ -68,6 +69,25 @@ public class VerificationTests
         await Eventually.HoldsAsync(() => cluster["a"].Metrics.ContinuousBackup.Repairs.Value > 0);
         await cluster.VerifiedAsync();
         Assert.Equal(expected, await cluster.RebuildAsync(RestorePoint.Latest));
+    }
+
+    [Fact]
+    public async Task An_idle_cluster_replaces_a_damaged_base_from_a_member_whose_clock_is_ahead()
+    {
+        await using var cluster = await StartWithSegmentAsync(Often);
+        var name = cluster.Objects("/bases/")[^1];
+        var timeline = name[..name.LastIndexOf(BackupNames.Bases, StringComparison.Ordinal)];
+        var intact = BaseObject.TryParse(name[timeline.Length..])!;
+        var newest = Status(cluster).Newest!.Value;
+        var damaged = intact with { Position = newest with { Time = newest.Time + TimeSpan.MillisecondsPerHour } };
+
+        cluster.Bucket[timeline + damaged.Name] = new byte[cluster.Bucket[name].Length];
+
+        await Eventually.HoldsAsync(() => cluster["a"].Metrics.ContinuousBackup.Repairs.Value > 0);
+        var replacement = BaseObject.TryParse(cluster.Objects("/bases/")[^1][timeline.Length..])!;
+        Assert.NotEqual(damaged, replacement);
+        Assert.Equal(damaged.Position.Index, replacement.Position.Index);
+        Assert.Equal(Describe(cluster["a"].PublishedState.Current), await cluster.RebuildAsync(RestorePoint.Latest));
     }
 
     [Fact]
