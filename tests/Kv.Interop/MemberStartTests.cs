@@ -9,6 +9,8 @@ namespace Kv.Interop;
 [SystemTier(Suite.Core)]
 public sealed class MemberStartTests : IAsyncLifetime
 {
+    private const string WaitsWithoutData = "this member has no data and";
+
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };
 
     private readonly List<KvServer> _servers = [.. new[] { "a", "b", "c", "b" }.Select(static name => KvServer.Prepare(name))];
@@ -35,7 +37,7 @@ public sealed class MemberStartTests : IAsyncLifetime
     {
         var (a, b, c, copy) = (_servers[0], _servers[1], _servers[2], _servers[3]);
         var first = a.LaunchAsync();
-        await a.LogHasAsync("this member has no data and");
+        await a.LogHasAsync(WaitsWithoutData);
         await Task.WhenAll(first, b.LaunchAsync());
         await RunAsync(b, "put", "k", "v");
         await c.LaunchAsync();
@@ -48,7 +50,10 @@ public sealed class MemberStartTests : IAsyncLifetime
         Assert.Contains($"already runs at {b.PeerUrl}, seen from 127.0.0.1: this is a second process with its identity", copy.Log, StringComparison.Ordinal);
         Assert.Equal(before, await LeaderAsync(a));
         await RunAsync(b, "put", "k", "w");
-        Assert.DoesNotContain("gone back in time", a.Log + b.Log + c.Log, StringComparison.Ordinal);
+
+        // A member that takes the copy's run for a rollback of its own disk logs an error.
+        Assert.NotEmpty(ErrorsOf(copy));
+        Assert.Empty(_servers.Take(3).SelectMany(ErrorsOf));
     }
 
     /// <summary>The other members are paused while it starts, so it cannot know whether it is new.</summary>
@@ -63,9 +68,9 @@ public sealed class MemberStartTests : IAsyncLifetime
             await lost.KillAsync();
             Directory.Delete(lost.DataDir, recursive: true);
             await Task.WhenAll(members.Take(2).Select(static member => member.SignalAsync("STOP")));
-            var starts = Founded(lost);
+            var earlierLength = lost.Log.Length;
             var start = lost.LaunchAsync();
-            await Eventually.HoldsAsync(() => Founded(lost) > starts);
+            await Eventually.HoldsAsync(() => lost.Log[earlierLength..].Contains(WaitsWithoutData, StringComparison.Ordinal));
             await Task.WhenAll(members.Take(2).Select(static member => member.SignalAsync("CONT")));
             Assert.Equal(1, await lost.EndAsync());
             await start.ContinueWith(static _ => { }, TaskScheduler.Default);           // it may have become ready without a leader
@@ -92,8 +97,14 @@ public sealed class MemberStartTests : IAsyncLifetime
         Assert.All(errors, static error => Assert.Matches(@"\.tmp'.*: No such file or directory$", error));
     }
 
-    /// <summary>Counts the log lines in which a member without data reports that it is waiting for the others.</summary>
-    private static int Founded(KvServer server) => server.Log.Split("this member has no data and", StringSplitOptions.None).Length;
+    /// <summary>Returns the log lines whose level is above a warning.</summary>
+    private static IEnumerable<string> ErrorsOf(KvServer server)
+    {
+        var lines = server.Log.Split('\n').Where(static line => line.StartsWith('{'));
+        return lines.Where(static line => LevelOf(line) is not ("debug" or "info" or "warn"));
+    }
+
+    private static string? LevelOf(string line) => JsonSerializer.Deserialize<JsonElement>(line).GetProperty("level").GetString();
 
     private static async Task<(ulong Leader, ulong Term)> LeaderAsync(KvServer server)
     {

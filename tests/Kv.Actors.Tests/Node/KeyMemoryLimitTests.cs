@@ -65,19 +65,21 @@ public sealed class KeyMemoryLimitTests : IAsyncLifetime
     public void The_metric_of_the_others_shows_its_limit() => Assert.Equal(SmallLimit, _cluster["a"].Metrics.KeyMemoryLimitBytes.Value);
 
     /// <summary>Puts three times the keys that fit into the small limit, or stops at NOSPACE. A change of the leader may lose some.</summary>
+    /// <returns>The last error; none only if every put has succeeded.</returns>
     private async Task<KvError> FillAsync()
     {
         await _cluster.LeaderAsync();
-        for (var number = 0; number < 3 * SmallLimit / KeyBytes; number++)
+        var error = KvError.None;
+        for (var number = 0; number < 3 * SmallLimit / KeyBytes && error != KvError.NoSpace; number++)
         {
             var put = await _cluster["a"].ProposeAsync<PutResponse>(Put($"{number}".PadLeft(KeyBytes), "v"));
-            if (put.Error == KvError.NoSpace)
+            if (!put.Ok)
             {
-                return put.Error;
+                error = put.Error;
             }
         }
 
-        return KvError.None;
+        return error;
     }
 
     /// <summary>A member's alarm may still be on its way, so this can fail once.</summary>

@@ -21,14 +21,29 @@ public sealed class SecretMessagesTests
                 type.Fields.InFieldNumberOrder().Any(static field => field.Name is "password" or "hashedPassword" or "token" or "secret_hash"))
             .ToList();
         Assert.True(secretive.Count >= 6, $"{secretive.Count} messages with secrets");
-        Assert.All(secretive, static type => Assert.DoesNotContain(Secret, Filled(type).ToString()!, StringComparison.Ordinal));
+        Assert.All(secretive, static type => Assert.False(ShowsSecret(Filled(type)), type.Name));
         var bodies = InternalRaftRequest.Descriptor.Oneofs[0].Fields.Where(static field => field.FieldType == FieldType.Message);
         Assert.All(bodies.Where(field => secretive.Contains(field.MessageType)), static field =>
         {
             var request = new InternalRaftRequest();
             field.Accessor.SetValue(request, Filled(field.MessageType));
-            Assert.DoesNotContain(Secret, request.ToString(), StringComparison.Ordinal);
+            Assert.False(ShowsSecret(request), field.Name);
         });
+    }
+
+    [Fact]
+    public void Other_messages_show_their_strings_and_bytes()
+    {
+        Assert.True(ShowsSecret(Filled(AuthUserGetRequest.Descriptor)));
+        Assert.True(ShowsSecret(Filled(PutRequest.Descriptor)));
+    }
+
+    /// <summary>Protobuf prints strings as they are, and bytes as Base64.</summary>
+    private static bool ShowsSecret(IMessage message)
+    {
+        var text = message.ToString()!;
+        var encoded = ByteString.CopyFromUtf8(Secret).ToBase64();
+        return text.Contains(Secret, StringComparison.Ordinal) || text.Contains(encoded, StringComparison.Ordinal);
     }
 
     private static IMessage Filled(MessageDescriptor type)
