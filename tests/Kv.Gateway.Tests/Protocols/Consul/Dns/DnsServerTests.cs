@@ -30,20 +30,30 @@ public sealed class DnsServerTests : IAsyncLifetime
     public async Task A_service_has_addresses_and_places()
     {
         var client = Client(_server);
-        Assert.Equal(
-            ["10.0.0.1", "10.0.0.2"],
-            (await client.QueryAsync("Web.service.CONSUL", QueryType.A)).Answers.ARecords().Select(static record => $"{record.Address}").Order());
-        Assert.Equal("10.0.0.2", $"{Assert.Single((await client.QueryAsync("blue.web.service.dc1.consul", QueryType.A)).Answers.ARecords()).Address}");
-        Assert.Equal("fd00::1", $"{Assert.Single((await client.QueryAsync("web.service.consul", QueryType.AAAA)).Answers.AaaaRecords()).Address}");
+        var all = await client.QueryAsync("Web.service.CONSUL", QueryType.A);
+        Assert.Equal(["10.0.0.1", "10.0.0.2"], Addresses(all.Answers.ARecords()));
+        var tagged = await client.QueryAsync("blue.web.service.dc1.consul", QueryType.A);
+        Assert.Equal(["10.0.0.2"], Addresses(tagged.Answers.ARecords()));
+        var ipv6 = await client.QueryAsync("web.service.consul", QueryType.AAAA);
+        Assert.Equal(["fd00::1"], Addresses(ipv6.Answers.AaaaRecords()));
+
         var places = await client.QueryAsync("_web._tcp.service.consul", QueryType.SRV);
-        Assert.Equal([80, 81, 82], places.Answers.SrvRecords().Select(static record => (int)record.Port).Order());
-        Assert.Equal(
-            [80, 81], (await client.QueryAsync("twice.service.consul", QueryType.SRV)).Answers.SrvRecords().Select(static record => (int)record.Port).Order());
+        Assert.Equal([80, 81, 82], Ports(places));
+        var twice = await client.QueryAsync("twice.service.consul", QueryType.SRV);
+        Assert.Equal([80, 81], Ports(twice));
+
         var second = places.Answers.SrvRecords().Single(static record => record.Port == 81);
         Assert.Equal(("0a000002.addr.dc1.consul.", 7), (second.Target.Value, (int)second.Weight));
-        Assert.Equal("10.0.0.2", $"{places.Additionals.ARecords().Single(record => record.DomainName.Equals(second.Target)).Address}");
-        Assert.Equal("10.0.0.2", $"{Assert.Single((await client.QueryAsync("0a000002.addr.dc1.consul", QueryType.A)).Answers.ARecords()).Address}");
-        Assert.Equal("shop.example.", Assert.Single((await client.QueryAsync("named.service.consul", QueryType.A)).Answers.CnameRecords()).CanonicalName.Value);
+        var additional = places.Additionals.ARecords().Where(record => record.DomainName.Equals(second.Target));
+        Assert.Equal(["10.0.0.2"], Addresses(additional));
+        var target = await client.QueryAsync("0a000002.addr.dc1.consul", QueryType.A);
+        Assert.Equal(["10.0.0.2"], Addresses(target.Answers.ARecords()));
+        var named = await client.QueryAsync("named.service.consul", QueryType.A);
+        Assert.Equal("shop.example.", Assert.Single(named.Answers.CnameRecords()).CanonicalName.Value);
+
+        static IEnumerable<string> Addresses(IEnumerable<AddressRecord> records) => records.Select(static record => $"{record.Address}").Order();
+
+        static IEnumerable<int> Ports(IDnsQueryResponse response) => response.Answers.SrvRecords().Select(static record => (int)record.Port).Order();
     }
 
     [Fact]
@@ -190,7 +200,8 @@ public sealed class DnsServerTests : IAsyncLifetime
                 answered += await IsAnsweredAsync(connection, server) ? 1 : 0;
             }
 
-            Assert.Equal(192, answered);
+            const int MaxConnections = 256, ReservedForOthers = MaxConnections / 4;
+            Assert.Equal(MaxConnections - ReservedForOthers, answered);
             using var other = new TcpClient(_any);
             Assert.True(await IsAnsweredAsync(other, server));
         }
