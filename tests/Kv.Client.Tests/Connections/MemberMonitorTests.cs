@@ -56,6 +56,23 @@ public sealed class MemberMonitorTests : IProbedMembers, IDisposable
         Assert.NotEqual(paused, _choice.Current);
     }
 
+    /// <summary>The member falls silent at different times between two probes.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(2.25)]
+    public void A_stream_leaves_a_silent_member_within_five_seconds(double healthySeconds)
+    {
+        using var stream = _monitor.AwaitStream(0);
+        Pass(healthySeconds);
+        Assert.False(stream.Released.IsCompleted);
+        _answers[0] = null;
+        Pass(5);
+        Assert.True(stream.Released.IsCompleted);
+        Assert.NotEqual(0, _choice.Current);
+    }
+
     [Fact]
     public void A_stream_leaves_a_member_without_a_leader_once_another_member_has_a_leader()
     {

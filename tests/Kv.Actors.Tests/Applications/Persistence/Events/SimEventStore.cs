@@ -31,6 +31,9 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
     /// <summary>Whether faults go on.</summary>
     public bool HasFaults { get; set; } = true;
 
+    /// <summary>The end of an outage. Until then calls fail, and a pause advances the clock by its length.</summary>
+    public DateTimeOffset DownUntil { get; set; }
+
     /// <summary>Number of keys that reads have returned or looked up.</summary>
     public long KeysRead { get; private set; }
 
@@ -44,6 +47,8 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
     public EventStoreLimits Limits { get; } = new(1 << 20, 128);
 
     private List<Action> Waiting => Steps?._own ?? _own;
+
+    private bool IsDown => _clock.GetUtcNow() < DownUntil;
 
     /// <summary>Drops the history before the newest revision.</summary>
     public void Compact() => _compacted = Revision;
@@ -117,6 +122,11 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
             return Task.FromException<EventStoreCommit>(new EventStoreException(EventStoreFailure.Refused, "duplicate key given in txn request"));
         }
 
+        if (IsDown)
+        {
+            return Task.FromException<EventStoreCommit>(new EventStoreException(EventStoreFailure.NotDone, "the store is down"));
+        }
+
         var answer = new TaskCompletionSource<EventStoreCommit>();
         Waiting.Add(() =>
         {
@@ -187,7 +197,16 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
     /// <summary>Continuations run at once: all is on one thread.</summary>
     public TaskCompletionSource<T> Promise<T>() => new();
 
-    public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Later(static () => true);
+    public Task PauseAsync(TimeSpan span, CancellationToken cancel)
+    {
+        if (!IsDown)
+        {
+            return Later(static () => true);
+        }
+
+        _clock.Advance(span);
+        return Task.CompletedTask;
+    }
 
     private static EventStoreEntry EntryOf(byte[] key, (ReadOnlyMemory<byte> Value, long Mod, long Create) found) =>
         new(key, found.Value, found.Mod, found.Create);
@@ -198,6 +217,11 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
 
     private Task<T> Later<T>(Func<T> read)
     {
+        if (IsDown)
+        {
+            return Task.FromException<T>(new EventStoreException(EventStoreFailure.NotDone, "the store is down"));
+        }
+
         var answer = new TaskCompletionSource<T>();
         Waiting.Add(() => answer.SetResult(read()));
         return answer.Task;
