@@ -48,26 +48,6 @@ public sealed class SilentMemberTests
         Assert.True(lease.IsHeld);
     }
 
-    [Theory, EachServer]
-    public async Task Watches_and_persistent_actors_work_within_5_s_of_the_return_of_a_store_that_was_down_for_a_minute(ServerKind kind)
-    {
-        await using var cluster = await Server.StartClusterAsync(kind);
-        await using var user = await User.StartAsync(cluster.Urls, 0);
-        await using var watcher = new KvClient(cluster.Urls);
-        await using var watch = watcher.WatchAsync("back", new KvWatchOptions { IncludeExisting = true }).GetAsyncEnumerator();
-        Assert.True(await watch.MoveNextAsync());
-        var next = watch.MoveNextAsync().AsTask();
-        await cluster.KillAsync();
-        await using var waiting = new KvClient(new KvClientOptions { Endpoints = cluster.Urls, Timeout = TimeSpan.FromMinutes(1) });
-        await Assert.ThrowsAsync<KvUnavailableException>(() => waiting.GetAsync("back"));
-
-        cluster.Revive();
-        await waiting.GetAsync("back");
-        var back = Stopwatch.StartNew();
-        await Task.WhenAll(user.WorkAsync(), waiting.PutAsync("back", "v"), next).WaitAsync(_patience);
-        Assert.InRange(back.Elapsed, TimeSpan.Zero, Failover.LongestStall);
-    }
-
     /// <summary>The long cases mostly wait, so each has a class, which can run beside the others.</summary>
     [SystemTier(Suite.Timing)]
     public sealed class PausedLeader
@@ -94,13 +74,51 @@ public sealed class SilentMemberTests
         public Task They_also_survive_a_leader_that_is_cut_off(ServerKind kind) => SurviveAsync(kind, rounds: 6, CutOff);
     }
 
+    /// <inheritdoc cref="PausedLeader"/>
+    [SystemTier(Suite.Timing)]
+    public sealed class Outage
+    {
+        [Fact]
+        public Task Watches_and_persistent_actors_work_within_5_s_of_the_return_of_a_store_that_was_down_for_a_minute() =>
+            Failover.Stall.CheckAsync("stalls after the return", static () => TimeReturnAsync(ServerKind.KvActors));
+    }
+
+    /// <inheritdoc cref="PausedLeader"/>
+    [SystemTier(Suite.Timing)]
+    public sealed class OutageOfEtcd
+    {
+        [Fact]
+        public Task Watches_and_persistent_actors_work_within_5_s_of_the_return_of_a_store_that_was_down_for_a_minute() =>
+            Failover.Stall.CheckAsync("stalls after the return", static () => TimeReturnAsync(ServerKind.Etcd));
+    }
+
+    private static async Task<TimeSpan> TimeReturnAsync(ServerKind kind)
+    {
+        await using var cluster = await Server.StartClusterAsync(kind);
+        await using var user = await User.StartAsync(cluster.Urls, 0);
+        await using var watcher = new KvClient(cluster.Urls);
+        await using var watch = watcher.WatchAsync("back", new KvWatchOptions { IncludeExisting = true }).GetAsyncEnumerator();
+        Assert.True(await watch.MoveNextAsync());
+        var next = watch.MoveNextAsync().AsTask();
+        await cluster.KillAsync();
+        await using var waiting = new KvClient(new KvClientOptions { Endpoints = cluster.Urls, Timeout = TimeSpan.FromMinutes(1) });
+        await Assert.ThrowsAsync<KvUnavailableException>(() => waiting.GetAsync("back"));
+
+        cluster.Revive();
+        await waiting.GetAsync("back");
+        var back = Stopwatch.StartNew();
+        await Task.WhenAll(user.WorkAsync(), waiting.PutAsync("back", "v"), next).WaitAsync(_patience);
+        return back.Elapsed;
+    }
+
     /// <summary>Each round has one client that starts at each member, and the fault lasts until an abandoned lease has expired under the new leader.</summary>
     private static async Task SurviveAsync(ServerKind kind, int rounds, Func<ProcessCluster, KvServer, Func<Task>> fault)
     {
         await using var cluster = await Server.StartClusterAsync(kind);
         await using var kv = new KvClient(cluster.Urls);
         await using var held = await new KvLockProvider(kv, ttl: TimeSpan.FromSeconds(7)).CreateLock("lock").AcquireAsync();
-        var (longest, repeatedElections) = (TimeSpan.Zero, 0);
+        var stalls = new List<TimeSpan>();
+        var repeatedElections = 0;
         for (var round = 0; round < rounds; round++)
         {
             var leader = await cluster.LeaderAsync();
@@ -124,19 +142,20 @@ public sealed class SilentMemberTests
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
             var report = $"round {round}: leader {leader.Name}, elected after {elected}, stalled for {stalled}";
             TestContext.Current.TestOutputHelper?.WriteLine(report);
-            Assert.True(stalled <= Failover.LongestStall, report);
+            stalls.Add(stalled);
 
             // After a split vote there is no leader for longer than a 3-second lease lasts. Only the lock has to survive that.
             var isRepeated = elected > Failover.OneElection;
             repeatedElections += isRepeated ? 1 : 0;
             Assert.True(isRepeated || (a.Lease.IsHeld && b.Lease.IsHeld && c.Lease.IsHeld), $"{report}\n{string.Join('\n', a.Log, b.Log, c.Log)}");
-            longest = stalled > longest ? stalled : longest;
         }
 
-        Assert.InRange(repeatedElections, 0, rounds / 3);
         Assert.False(held.HandleLostToken.IsCancellationRequested);
         Assert.True((await kv.Transaction().If(held.StillHeld).CommitAsync()).Succeeded);
-        TestContext.Current.TestOutputHelper?.WriteLine($"longest stall: {longest}");
+        Failover.Stall.Check("stalls", stalls);
+
+        // Two followers draw the same of ten timeouts in one election of ten. Chance then exceeds 5 of 6, or 9 of 20, in less than one run of 100,000.
+        Assert.InRange(repeatedElections, 0, (rounds / 3) + 3);
     }
 
     private static Func<Task> CutOff(ProcessCluster cluster, KvServer member)

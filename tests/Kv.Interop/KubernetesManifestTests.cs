@@ -37,8 +37,10 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
 
         var secure = Manual.Commands("operating/kubernetes.md", "TLS and users");
         await run(secure[0]);
-        await using (var load = new Load(nodes, _folder))
+        var limit = new TimeLimit(seconds: 5);                 // about a second on a dedicated machine
+        var longestWrites = await limit.SampleAsync(async () =>
         {
+            await using var load = new Load(nodes, _folder);
             await run("kubectl delete pod kvactors-1 && kubectl rollout status statefulset/kvactors");
             await run("kubectl rollout restart statefulset/kvactors && kubectl rollout status statefulset/kvactors");
             var node = (await run("kubectl get pod kvactors-0 -o jsonpath={.spec.nodeName}")).Trim();
@@ -50,18 +52,19 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
             await run("kubectl rollout status statefulset/kvactors");
             var (written, slowest) = await load.EndAsync();
             output.WriteLine($"{written} writes, the slowest:\n{string.Join('\n', slowest)}");
-            var longest = slowest[0].Took;
             Assert.Equal(
                 written,
                 int.Parse(
                     await run("kubectl exec kvactors-2 -- etcdctl get load/ --prefix --keys-only | grep -c load/"),
                     System.Globalization.CultureInfo.InvariantCulture));
-            Assert.InRange(longest, TimeSpan.Zero, TimeSpan.FromSeconds(5));          // about a second on a dedicated machine
-        }
+            await run("kubectl uncordon $(kubectl get nodes -o name) && kubectl exec kvactors-2 -- etcdctl del load/ --prefix");
+            return slowest[0].Took;
+        });
 
         Assert.True(nodes.Restarts == 0, string.Join('\n', nodes.RestartReports));
         await run(secure[1]);
         Assert.Contains("app", await run("kubectl exec kvactors-1 -- etcdctl user get alice"), StringComparison.Ordinal);
+        limit.Check("the longest write of each round", longestWrites);
     });
 
     /// <summary>Scales from one member to three, five and back to one; then all pods are stopped and started again.</summary>

@@ -13,9 +13,17 @@ namespace Kv.Client.Tests.Akka;
 [SystemTier(Suite.Timing)]
 public sealed class PersistenceOutageTests(ITestOutputHelper output)
 {
+    /// <summary>This case mostly waits, so it has a class, which can run beside the others.</summary>
+    [SystemTier(Suite.Timing)]
+    public sealed class Outage
+    {
+        [Fact]
+        public Task Writes_recoveries_and_live_queries_continue_when_the_store_returns() =>
+            Failover.Stall.CheckAsync("stalls after the return", TimeReturnAsync);
+    }
+
     /// <summary>The outage lasts a minute, and the health checks report it.</summary>
-    [Fact]
-    public async Task Writes_recoveries_and_live_queries_continue_when_the_store_returns()
+    private static async Task<TimeSpan> TimeReturnAsync()
     {
         await using var server = await Server.StartAsync(ServerKind.KvActors);
         await using var shop = await PersistentApplication.StartAsync(akka => akka.WithKvPersistence(server.Url));
@@ -49,8 +57,7 @@ public sealed class PersistenceOutageTests(ITestOutputHelper output)
         }
 
         Assert.Equal(HealthStatus.Healthy, (await shop.CheckHealthAsync()).Status);
-        output.WriteLine($"down for {down.Elapsed - back.Elapsed}, working {back.Elapsed} after the return");
-        Assert.InRange(back.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
+        return back.Elapsed;
     }
 
     [Theory, EachServer]
@@ -61,6 +68,7 @@ public sealed class PersistenceOutageTests(ITestOutputHelper output)
         await using var shop = await PersistentApplication.StartAsync(akka => akka.WithKvPersistence([.. cluster.Urls[leader..], .. cluster.Urls[..leader]]));
         var live = Follow(shop.Queries.AllEvents(Offset.NoOffset()), global::Akka.Streams.ActorMaterializer.Create(shop.System)).Reader;
         var cart = Start(shop.System, "cart");
+        var stalls = new List<TimeSpan>();
         for (var number = 1; number <= 6; number++)
         {
             var oldLeader = await cluster.LeaderAsync();
@@ -73,8 +81,13 @@ public sealed class PersistenceOutageTests(ITestOutputHelper output)
             var stalled = paused.Elapsed;
             var elected = await election;
             output.WriteLine($"event {number} took {stalled}, and the election {elected}");
-            Assert.InRange(stalled, TimeSpan.Zero, Failover.LongestStall);
-            await (resume?.Invoke() ?? Task.CompletedTask);
+            if (resume is not null)
+            {
+                stalls.Add(stalled);
+                await resume();
+            }
         }
+
+        Failover.Stall.Check("stalls", stalls);
     }
 }

@@ -20,24 +20,27 @@ namespace Kv.Gateway.Tests.Process;
 [SystemTier(Suite.Timing)]
 public sealed class HandshakeFloodTests
 {
+    private const string Measured = "the longest connection of each crowd";
+    private static readonly TimeLimit _limit = new(seconds: 10, checksMaximum: TestLength.IsLong);
+
     [Fact]
-    public async Task Ten_thousand_unfinished_handshakes_block_no_client_and_do_not_flood_the_log()
+    public Task Ten_thousand_unfinished_handshakes_block_no_client_and_do_not_flood_the_log() => _limit.CheckAsync(Measured, async () =>
     {
         using var known = new Certificates();
         var (cert, key) = known.Make("server", "127.0.0.1");
         await using var server = await KvServer.StartAsync($"--cert-file={cert}", $"--key-file={key}");
         using var channel = Connect(server);
         var longest = await Strangers.CrowdAsync(server.Port, 10_000, new Prng(11), () => PutAsync(channel));
-        Assert.True(longest < TimeSpan.FromSeconds(10), $"a connection stayed open for {longest}");
         using var later = Connect(server);
         await PutAsync(later);
         Assert.InRange(server.Log.Split('\n').Count(static line => line.Contains("rejected connection", StringComparison.Ordinal)), 1, 100);
-    }
+        return longest;
+    });
 
     [Theory]
     [InlineData("http")]
     [InlineData("https")]
-    public async Task The_peer_port_closes_unfinished_handshakes_within_ten_seconds(string scheme)
+    public Task The_peer_port_closes_unfinished_handshakes_within_ten_seconds(string scheme) => _limit.CheckAsync(Measured, async () =>
     {
         using var known = new Certificates();
         var (cert, key) = known.Make("member", "127.0.0.1");
@@ -45,9 +48,8 @@ public sealed class HandshakeFloodTests
         server.PeerScheme = scheme;
         await server.LaunchAsync();
         using var channel = Connect(server);
-        var longest = await Strangers.CrowdAsync(server.PeerPort, 2000, new Prng(11), () => PutAsync(channel));
-        Assert.True(longest < TimeSpan.FromSeconds(10), $"a connection stayed open for {longest}");
-    }
+        return await Strangers.CrowdAsync(server.PeerPort, 2000, new Prng(11), () => PutAsync(channel));
+    });
 
     private static GrpcChannel Connect(KvServer server) => GrpcChannel.ForAddress(server.Url, new GrpcChannelOptions
     {

@@ -14,7 +14,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests starts of the real process: a failed one gives its reason in one line, with exit code 1 or 2.</summary>
-[SystemTier(Suite.Timing)]
+[SystemTier(Suite.Core)]
 public sealed class StartTests : IDisposable
 {
     private readonly string _scratch = Directory.CreateTempSubdirectory("kv-start-").FullName;
@@ -373,14 +373,23 @@ public sealed class StartTests : IDisposable
         Assert.Equal("over the socket", await GetAsync($"[::1]:{port}", "k"));
     }
 
-    [Fact]
-    public async Task SIGTERM_ends_it_within_two_seconds_though_a_watch_is_open()
+    /// <summary>The test with a time limit.</summary>
+    [SystemTier(Suite.Timing)]
+    public sealed class Timed
+    {
+        private static readonly TimeLimit _limit = new(seconds: 2, checksMaximum: TestLength.IsLong);
+
+        [Fact]
+        public Task SIGTERM_ends_it_within_two_seconds_though_a_watch_is_open() => _limit.CheckAsync("stops", TimeStopAsync);
+    }
+
+    private static async Task<TimeSpan> TimeStopAsync()
     {
         await using var server = await KvServer.StartAsync();
         await PutAsync(server.Endpoint, "kept", "v");
         for (var attempt = 1; ; attempt++)
         {
-            var ends = await EndsOfStreamsAsync(server);
+            var (ends, took) = await EndsOfStreamsAsync(server);
             await server.LaunchAsync();
             Assert.Equal("v", await GetAsync(server.Endpoint, "kept"));
             // .NET's client drops data received on a closed connection if its reader wakes up after the close. The test then retries.
@@ -389,13 +398,13 @@ public sealed class StartTests : IDisposable
                 Assert.All(
                     ends, static end =>
                         Assert.True(end is { StatusCode: StatusCode.Unavailable, Status.Detail: "etcdserver: server stopped" }, end.ToString()));
-                return;
+                return took;
             }
         }
     }
 
-    /// <summary>Returns the errors with which a watch and a keep-alive end that are open when the server is stopped.</summary>
-    private static async Task<List<RpcException>> EndsOfStreamsAsync(KvServer server)
+    /// <summary>Returns the errors with which a watch and a keep-alive end that are open when the server is stopped, and the time of the stop.</summary>
+    private static async Task<(List<RpcException> Ends, TimeSpan Took)> EndsOfStreamsAsync(KvServer server)
     {
         using var channel = GrpcChannel.ForAddress($"http://{server.Endpoint}");
         using var watch = new Watch.WatchClient(channel).Watch();
@@ -406,14 +415,13 @@ public sealed class StartTests : IDisposable
         var started = TimeProvider.System.GetTimestamp();
         Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());
         var took = TimeProvider.System.GetElapsedTime(started);
-        Assert.True(took < TimeSpan.FromSeconds(2), $"it took {took}\n{server.Log}");
         List<RpcException> ends = [];
         foreach (var reader in readers)
         {
             ends.Add(await Assert.ThrowsAsync<RpcException>(() => reader.WaitAsync(PatientTestKit.Patience)));
         }
 
-        return ends;
+        return (ends, took);
     }
 
     /// <summary>On a full disk the node stops rather than continue without its log, and restarts with every acknowledged write.</summary>

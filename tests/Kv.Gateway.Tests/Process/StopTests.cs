@@ -14,7 +14,7 @@ namespace Kv.Gateway.Tests.Process;
 public sealed class StopTests
 {
     /// <summary>Far above the usual time, and below every time-out that could end the wait instead.</summary>
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(3);
+    private static readonly TimeLimit Soon = new(seconds: 3, checksMaximum: TestLength.IsLong);
 
     /// <summary>etcd closes connections as soon as their calls end, without waiting for the client.</summary>
     [Theory]
@@ -27,7 +27,7 @@ public sealed class StopTests
     [InlineData("a page over HTTP/1.1")]
     [InlineData("silence")]
     [InlineData("half a preface")]
-    public async Task A_client_that_keeps_its_connection_open_does_not_delay_the_stop(string does)
+    public Task A_client_that_keeps_its_connection_open_does_not_delay_the_stop(string does) => Soon.CheckAsync($"stops with {does}", async () =>
     {
         await using var server = await KvServer.StartAsync();
         using var client = new RawClient(server.Endpoint);
@@ -35,9 +35,9 @@ public sealed class StopTests
         var start = Stopwatch.GetTimestamp();
         Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());
         var took = Stopwatch.GetElapsedTime(start);
-        Assert.True(took < Soon, $"with {does} it took {took}");
         Assert.Equal(does is "a page over HTTP/1.1" or "silence" or "half a preface" ? "" : "GOAWAY", await client.EndAsync());
-    }
+        return took;
+    });
 
     /// <summary>A client that sends a few frames, and never closes or resets anything on its own.</summary>
     private sealed class RawClient(string endpoint) : IDisposable
