@@ -8,12 +8,19 @@ using Xunit;
 namespace Kv.Extensions.Examples.Tests.Pauses;
 
 /// <summary>Runs applications with sharded persistent entities and a singleton while they, or the store, are paused, cut off or killed.</summary>
+/// <remarks><c>SingletonSimulationTests</c> checks the exact times of resuming and eviction in virtual time.</remarks>
 internal sealed class PauseScenario(ITestOutputHelper output)
 {
-    private static readonly TimeSpan _limit = TimeSpan.FromSeconds(5);
+    /// <summary>Settings with which a busy machine neither suspends nor evicts a node.</summary>
+    private const string LongLease = "kv.akka { lease = 10s, down-after = 10s }";
 
-    /// <summary>The stalls that must be within the limit. They are checked last, so that a slow run still has its events and its singleton checked.</summary>
-    private readonly List<TimeSpan> _stalls = [];
+    private static readonly TimeLimit _limit = new(seconds: 5);
+
+    /// <summary>An eviction takes up to 25 s with the default settings, and the usual limit follows it.</summary>
+    private static readonly TimeLimit _takeoverLimit = new(seconds: 30);
+
+    /// <summary>The stalls of each kind of fault. They are checked last, so that a slow run still has its events and its singleton checked.</summary>
+    private readonly List<(string Fault, TimeLimit Limit, IReadOnlyList<TimeSpan> Samples)> _stalls = [];
 
     /// <summary>Checks that no acknowledged event is lost, and that the singleton never runs twice.</summary>
     /// <param name="name">The set-up, <c>cluster</c> for WithKvCluster or <c>node</c> for WithKvNode, and the fault.</param>
@@ -30,7 +37,7 @@ internal sealed class PauseScenario(ITestOutputHelper output)
             await deployment.StartStoreAsync();
             var hocon = fault switch
             {
-                "eviction" => "kv.akka.down-after = 5s",
+                "eviction" or "hang" => LongLease,
 
                 // A shard that is being moved waits for all nodes, and so for the process of an embedded leader.
                 "leader" or "cut" when isEmbedded => "akka.cluster.sharding.rebalance-interval = 1h",
@@ -38,17 +45,18 @@ internal sealed class PauseScenario(ITestOutputHelper output)
             };
             await deployment.StartApplicationsAsync(hocon, program);
             await using var customers = deployment.StartCustomers(entities: fault == "eviction" ? 2 : 6);
-            silences = customers.Silences(_limit);
+            silences = customers.Silences(_limit.Value);
             await customers.AllAnswerAsync(commands: 10);
             await (fault switch
             {
                 "eviction" => EvictionAsync(deployment, customers),
-                "alone" => PauseAsync(deployment, customers, deployment.Applications, 15),
+                "alone" => SampleAsync("the only node paused", _limit, () => PauseAsync(deployment, customers, deployment.Applications, 15)),
                 "pauses" => PausesAsync(deployment, customers),
                 "leader" or "cut" => LeaderAsync(deployment, customers, isEmbedded, isCut: fault == "cut"),
-                "outage" => OutageAsync(deployment, customers, isEmbedded),
-                "kill" => KillAsync(deployment, customers),
+                "outage" => SampleAsync("the store down", _limit, () => OutageAsync(deployment, customers, isEmbedded)),
+                "kill" => KillsAsync(deployment, customers),
                 "hang" => HangAsync(deployment, customers),
+                "takeover" => SampleAsync("a node hangs", _takeoverLimit, () => TakeoverAsync(deployment, customers)),
                 "restore" => RestoreAsync(deployment, customers),
                 _ => UpdateAsync(deployment, customers, program!),
             });
@@ -59,7 +67,7 @@ internal sealed class PauseScenario(ITestOutputHelper output)
             }
 
             Report($"{customers.Count} acknowledged commands, none lost or duplicated, and one singleton at a time");
-            Assert.All(_stalls, static stall => Assert.InRange(stall, TimeSpan.Zero, _limit));
+            Assert.All(_stalls, static stalls => stalls.Limit.Check(stalls.Fault, stalls.Samples));
         }
         catch (Exception failed) when (failed is not OperationCanceledException)
         {
@@ -68,8 +76,6 @@ internal sealed class PauseScenario(ITestOutputHelper output)
             throw new InvalidOperationException($"{failed.Message}\n{place}\n{string.Join('\n', silences)}\n\n{deployment.Logs}", failed);
         }
     }
-
-    private static string InSeconds(IEnumerable<TimeSpan> times) => string.Join(", ", times.Select(static time => $"{time.TotalSeconds:0.0}"));
 
     private static void AllRun(Deployment deployment) => Assert.All(deployment.Applications, AssertRuns);
 
@@ -92,6 +98,13 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         Assert.DoesNotContain(application.Log, static line => line.Contains("ExitCode:0", StringComparison.Ordinal));
     }
 
+    private static async Task RestartAsync(Deployment deployment, Customers customers, Application ended)
+    {
+        deployment.Start(Application.Current, ended.Arguments);
+        await deployment.FormedAsync();
+        await customers.AllAnswerAsync(commands: 10);
+    }
+
     /// <summary>The only node resumes after a pause of the store. When it is paused beside another node for longer than it allows, it is evicted.</summary>
     private static async Task EvictionAsync(Deployment deployment, Customers customers)
     {
@@ -102,7 +115,7 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         Signals.Send(deployment.ProcessOf(0), Signals.Continue);
         await StatusAsync(first, "Healthy");
 
-        deployment.Start(1);
+        deployment.Start(1, LongLease);
         await deployment.FormedAsync();
         first.Pause();
         await deployment.FormedAsync();
@@ -129,16 +142,29 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         await customers.AllAnswerAsync();
     }
 
+    private async Task SampleAsync(string fault, TimeLimit limit, Func<Task<TimeSpan>> measure)
+    {
+        var samples = await limit.SampleAsync(measure);
+        _stalls.Add((fault, limit, samples));
+    }
+
     private async Task PausesAsync(Deployment deployment, Customers customers)
     {
         var oldest = HomeOf(deployment, customers, Customers.Singleton);
-        await PauseAsync(deployment, customers, [oldest], 15);
-        await PauseAsync(deployment, customers, [deployment.Applications.Last(application => application != oldest)], 15);
-        await PauseAsync(deployment, customers, deployment.Applications, 15);
-        await PauseAsync(deployment, customers, deployment.Applications, TestLength.Of(30, 600));
+        var other = deployment.Applications.Last(application => application != oldest);
+        await SampleAsync("the oldest node paused", _limit, () => PauseAsync(deployment, customers, [oldest], 15));
+        await SampleAsync("another node paused", _limit, () => PauseAsync(deployment, customers, [other], 15));
+        await SampleAsync("all paused for 15 s", _limit, () => PauseAsync(deployment, customers, deployment.Applications, 15));
+        await SampleAsync("all paused for 30 s", _limit, () => PauseAsync(deployment, customers, deployment.Applications, 30));
+        if (TestLength.IsLong)
+        {
+            // With a second sample, the test would be stopped as hanging.
+            var stall = await PauseAsync(deployment, customers, deployment.Applications, 600);
+            _stalls.Add(("all paused for 600 s", _limit, [stall]));
+        }
     }
 
-    private async Task PauseAsync(Deployment deployment, Customers customers, IReadOnlyList<Application> paused, int seconds)
+    private async Task<TimeSpan> PauseAsync(Deployment deployment, Customers customers, IReadOnlyList<Application> paused, int seconds)
     {
         paused.ToList().ForEach(static application => application.Pause());
         await Task.Delay(TimeSpan.FromSeconds(seconds));
@@ -147,7 +173,7 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         await customers.AllAnswerAsync(commands: 75);          // long enough for an eviction over broken connections
         Report($"{paused.Count} paused for {seconds} s: commands work after {customers.LongestStall(continued).TotalSeconds:0.0} s");
         AllRun(deployment);
-        _stalls.Add(customers.LongestStall(continued));
+        return customers.LongestStall(continued);
     }
 
     /// <summary>Actors in the process of an embedded leader cannot answer before the fault ends.</summary>
@@ -173,12 +199,11 @@ internal sealed class PauseScenario(ITestOutputHelper output)
             AllRun(deployment);
         }
 
-        Report($"the leader {(isCut ? "cut off" : "paused")} for 4 to 10 s: stalls of {InSeconds(stalls)} s");
-        _stalls.AddRange(stalls);
+        _stalls.Add(($"the leader {(isCut ? "cut off" : "paused")} for 4 to 10 s", _limit, stalls));
     }
 
     /// <summary>Separate members are killed and restarted. An embedded store loses its majority.</summary>
-    private async Task OutageAsync(Deployment deployment, Customers customers, bool isEmbedded)
+    private async Task<TimeSpan> OutageAsync(Deployment deployment, Customers customers, bool isEmbedded)
     {
         var survivor = HomeOf(deployment, customers, Customers.Singleton);
         var paused = deployment.Applications.Where(application => isEmbedded && application != survivor).ToList();
@@ -192,42 +217,48 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         await customers.AllAnswerAsync(commands: 150);
         Report($"the store down for 60 s: commands work after {customers.LongestStall(returned).TotalSeconds:0.0} s");
         AllRun(deployment);
-        _stalls.Add(customers.LongestStall(returned));
+        return customers.LongestStall(returned);
     }
 
-    private async Task HangAsync(Deployment deployment, Customers customers)
+    /// <summary>Pauses the singleton's node until the others have taken over. Returns that node, which has exited, and the stall.</summary>
+    private async Task<(Application Evicted, TimeSpan Stall)> HangAsync(Deployment deployment, Customers customers)
     {
         var paused = HomeOf(deployment, customers, Customers.Singleton);
         var began = Stopwatch.GetTimestamp();
         paused.Pause();
+        await deployment.FormedAsync();
         await customers.AllAnswerAsync(commands: 10);
         Report($"a node hangs: commands work after {customers.LongestStall(began).TotalSeconds:0.0} s");
         var stall = customers.LongestStall(began);
         paused.Continue();
         await ExitsAsync(paused, "its process was paused for");
-        deployment.CheckSingleton();
-        await customers.CheckAsync();
-        Assert.InRange(stall, TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(25) + _limit);
+        return (paused, stall);
     }
 
-    private async Task KillAsync(Deployment deployment, Customers customers)
+    private async Task<TimeSpan> TakeoverAsync(Deployment deployment, Customers customers)
     {
-        var stalls = new List<TimeSpan>();
-        for (var round = 0; round < 3; round++)
+        var (evicted, stall) = await HangAsync(deployment, customers);
+        Assert.True(stall >= TimeSpan.FromSeconds(20), $"the node was evicted after only {stall}");
+        await RestartAsync(deployment, customers, evicted);
+        return stall;
+    }
+
+    private async Task KillsAsync(Deployment deployment, Customers customers)
+    {
+        await SampleAsync("the singleton's node killed", _limit, () => KillAsync(Customers.Singleton));
+        await SampleAsync("an entity's node killed", _limit, () => KillAsync("entity-0"));
+        Assert.Equal(3, deployment.Applications.Count(static application => application.Runs));
+
+        async Task<TimeSpan> KillAsync(string ledger)
         {
-            var killed = HomeOf(deployment, customers, round == 1 ? "entity-0" : Customers.Singleton);
+            var killed = HomeOf(deployment, customers, ledger);
             var began = Stopwatch.GetTimestamp();
             await killed.KillAsync();
             await customers.AllAnswerAsync(commands: 10);
-            stalls.Add(customers.LongestStall(began));
-            deployment.Start(Application.Current, killed.Arguments);
-            await deployment.FormedAsync();
-            await customers.AllAnswerAsync(commands: 10);
+            var stall = customers.LongestStall(began);
+            await RestartAsync(deployment, customers, killed);
+            return stall;
         }
-
-        Report($"kill -9: stalls of {InSeconds(stalls)} s");
-        Assert.Equal(3, deployment.Applications.Count(static application => application.Runs));
-        _stalls.AddRange(stalls);
     }
 
     /// <summary>Starts with three applications of release 0.1.0, updates them one by one with faults in between, and rolls back.</summary>

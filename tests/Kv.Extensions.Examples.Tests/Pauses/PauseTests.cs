@@ -7,17 +7,26 @@ namespace Kv.Extensions.Examples.Tests.Pauses;
 /// <summary>The cases of <see cref="PauseScenario"/>. They mostly wait, so they are divided into classes that can run side by side.</summary>
 public static class PauseTests
 {
+    /// <summary>A paused node is evicted and then continues, in both set-ups. These cases have no time limit.</summary>
+    [Heavy]
+    [SystemTier(Suite.Core)]
+    public sealed class Fencing(ITestOutputHelper output)
+    {
+        [Theory]
+        [InlineData("eviction")]
+        [InlineData("node-hang")]
+        public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
+    }
+
     /// <summary>Pauses and partitions, with a separate store.</summary>
     [Heavy]
     [SystemTier(Suite.Timing)]
     public sealed class Joined(ITestOutputHelper output)
     {
         [Theory]
-        [InlineData("cluster-alone")]
         [InlineData("cluster-pauses")]
         [InlineData("cluster-leader")]
         [InlineData("cluster-cut")]
-        [InlineData("eviction")]
         public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
 
@@ -27,22 +36,33 @@ public static class PauseTests
     public sealed class Embedded(ITestOutputHelper output)
     {
         [Theory]
-        [InlineData("node-alone")]
         [InlineData("node-pauses")]
         [InlineData("node-leader")]
         [InlineData("node-cut")]
-        [InlineData("node-hang")]
         public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
 
-    /// <summary>The store is down.</summary>
+    /// <summary>A separate store is down or restored, or its only application is paused.</summary>
     [Heavy]
     [SystemTier(Suite.Timing)]
-    public sealed class Outages(ITestOutputHelper output)
+    public sealed class JoinedOutages(ITestOutputHelper output)
     {
         [Theory]
         [InlineData("cluster-outage")]
+        [InlineData("cluster-alone")]
+        [InlineData("cluster-restore")]
+        public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
+    }
+
+    /// <summary>An embedded store is down, or the others take over from a node that hangs.</summary>
+    [Heavy]
+    [SystemTier(Suite.Timing)]
+    public sealed class EmbeddedOutages(ITestOutputHelper output)
+    {
+        [Theory]
         [InlineData("node-outage")]
+        [InlineData("node-alone")]
+        [InlineData("node-takeover")]
         public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
 
@@ -57,13 +77,12 @@ public static class PauseTests
         public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
 
-    /// <summary>The store is restored, or the applications are updated.</summary>
+    /// <summary>The applications are updated.</summary>
     [Heavy]
-    [SystemTier(Suite.Timing)]
-    public sealed class Operations(ITestOutputHelper output)
+    [SystemTier(Suite.Releases)]
+    public sealed class Updates(ITestOutputHelper output)
     {
         [Theory]
-        [InlineData("cluster-restore")]
         [InlineData("cluster-update")]
         public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
