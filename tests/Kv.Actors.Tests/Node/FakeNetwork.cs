@@ -39,6 +39,9 @@ internal sealed class FakeNetwork
         }
     }
 
+    /// <summary>Whether the link from one URL to another is cut.</summary>
+    public bool IsCut(string from, string to) => _cut.GetValueOrDefault((from, to));
+
     private sealed class Transport(FakeNetwork network, string from) : IPeerTransport
     {
         public void DeliverTo(IActorRef endpoint)
@@ -59,7 +62,7 @@ internal sealed class FakeNetwork
                 return false;
             }
 
-            if (network._endpoints.TryGetValue(to, out var endpoint) && !network._cut.GetValueOrDefault((from, to)) && network.Passes(sent))
+            if (network._endpoints.TryGetValue(to, out var endpoint) && !network.IsCut(from, to) && network.Passes(sent))
             {
                 endpoint.Tell(PeerWire.Decode(PeerWire.Encode(network.Rewrite(sent))), ActorRefs.NoSender);
             }

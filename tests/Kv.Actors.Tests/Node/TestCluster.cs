@@ -16,6 +16,7 @@ using static Kv.Actors.Tests.Apply.TestRequests;
 namespace Kv.Actors.Tests.Node;
 
 /// <summary>Runs whole nodes in this process, over a simulated network or over loopback.</summary>
+/// <remarks>A late thread causes no election: see <see cref="TickGate"/>. Requests and leases still time out in real time.</remarks>
 internal sealed class TestCluster : IAsyncDisposable
 {
     /// <summary>A setting for a single member. At its start it waits 10 s instead of 300 ms for the others, and its requests time out after 25 s.</summary>
@@ -23,19 +24,27 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public static readonly TimeSpan Patience = PatientTestKit.Patience;
 
-    /// <summary>No test here loses power. A real sync can take longer than the election timeout on a busy machine, and the leader would step down.</summary>
+    /// <summary>No test here loses power, and a real sync can take long on a busy machine.</summary>
     private static readonly HostServices _host = HostServices.Real with { Disk = new UnsyncedDisk(HostServices.Real.Disk) };
 
     private readonly string _root = Directory.CreateTempSubdirectory("kv-cluster-").FullName;
     private readonly bool _remote;
     private readonly string _hocon;
+    private readonly TickGate _ticks;
     private readonly Dictionary<string, string> _urls = [];
     private readonly Dictionary<string, KvNode> _nodes = [];
 
     /// <summary>Creates a cluster that is not bootstrapped yet.</summary>
     /// <param name="remote">Over loopback ports, rather than over <see cref="Network"/>.</param>
     /// <param name="hocon">Over everything.</param>
-    public TestCluster(bool remote = false, string hocon = "") => (_remote, _hocon) = (remote, hocon);
+    public TestCluster(bool remote = false, string hocon = "")
+    {
+        _remote = remote;
+        _hocon = hocon;
+        _ticks = new TickGate(
+            isCut: (from, to) => Network.IsCut(Url(from), Url(to)),
+            hasHungDisk: name => Disks.GetValueOrDefault(name) is SimDisk { Answers: false });
+    }
 
     public FakeNetwork Network { get; } = new();
 
@@ -101,7 +110,7 @@ internal sealed class TestCluster : IAsyncDisposable
                 ReadStatefulSet = ReadStatefulSet,
                 OpenObjectStore = _ => StoreOf(name),
             };
-        var node = await KvNode.StartAsync(hocon, new NodeMetrics(new MetricsRegistry()), environment);
+        var node = await KvNode.StartAsync(hocon, new NodeMetrics(new MetricsRegistry()), environment with { Inspect = core => _ticks.Attach(name, core) });
         lock (_urls)
         {
             _nodes[name] = node;
@@ -125,6 +134,8 @@ internal sealed class TestCluster : IAsyncDisposable
             initial = string.Join(", ", (members ?? []).Select(member => $"\"{member}={Url(member)}\""));
         }
 
+        // Members close their sockets to a silent member. If it was only late, it would take that for the end of their processes.
+        var socketPatience = _remote ? "peer.unreachable-after = 2m" : "";
         var hocon = $$"""
             akka { loglevel = OFF, stdout-loglevel = OFF }
             kv {
@@ -132,7 +143,8 @@ internal sealed class TestCluster : IAsyncDisposable
               data-dir = "{{_root}}/{{name}}"
               peer { listen-urls = [{{(_remote ? $"\"{url}\"" : "")}}], advertise-urls = ["{{url}}"] }
               cluster { initial-members = [{{initial}}], initial-state = {{state}} }
-              raft { heartbeat-interval = 20ms, election-timeout = 300ms }
+              raft { heartbeat-interval = {{TickGate.Interval.TotalMilliseconds}}ms, election-timeout = 300ms, slow-leader-timeout = 0s }
+              {{socketPatience}}
               persistence.journal { segment-bytes = 64 KiB, first-segment-bytes = 64 KiB }
             }
             """;
@@ -188,7 +200,7 @@ internal sealed class TestCluster : IAsyncDisposable
         while (true)
         {
             var put = await _nodes[on].ProposeAsync<PutResponse>(Put(key, value)).WaitAsync(Patience);
-            // On a busy machine a leader may be lost at any time. The put's outcome is then unknown, so it is repeated.
+            // A put may time out after a fault or on a busy machine. Its outcome is then unknown, so it is repeated.
             if (put.Error is not (KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost))
             {
                 Assert.Equal(KvError.None, put.Error);
