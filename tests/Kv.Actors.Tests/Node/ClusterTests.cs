@@ -89,13 +89,14 @@ public sealed class ClusterTests
         await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var follower = cluster.Follower(leader);
+        var sinceGrant = Stopwatch.StartNew();
         var grant = await cluster[follower].ProposeAsync<LeaseGrantResponse>(Grant(7, 60));
         Assert.Equal(60, grant.Value!.TTL);
         await cluster[follower].ProposeAsync<PutResponse>(Put("leased", "1", lease: 7));
         Assert.Equal(60, (await cluster[follower].Leases.KeepAliveAsync(new LeaseId(7))).TtlSeconds);
         Assert.Equal(0, (await cluster[follower].Leases.KeepAliveAsync(new LeaseId(8))).TtlSeconds);
         var time = (await cluster[follower].Leases.TimeToLiveAsync(new LeaseId(7), withKeys: true)).Value!;
-        Assert.InRange(time.RemainingSeconds, 50, 60);
+        Assert.InRange(time.RemainingSeconds, (long)(60 - sinceGrant.Elapsed.TotalSeconds), 60);
         Assert.Equal("leased"u8.ToArray(), Assert.Single(time.Keys));
         Assert.Equal(KvError.LeaseNotFound, (await cluster[follower].Leases.TimeToLiveAsync(new LeaseId(8), withKeys: false)).Error);
     }
