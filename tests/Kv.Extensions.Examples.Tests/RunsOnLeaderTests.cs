@@ -23,9 +23,10 @@ public sealed class RunsOnLeaderTests : IDisposable
     [InlineData("on")]
     public async Task The_actor_runs_as_an_extension_and_is_refused_with_ActorOf(string akkaCluster)
     {
-        var hosts = await Task.WhenAll(StartAsync(0, akkaCluster), StartAsync(1, akkaCluster));
-        await using var first = hosts[0];
-        await using var second = hosts[1];
+        await using var first = await StartAsync(0, akkaCluster);
+        var (members, _) = await KvNode.Of(first.System).Membership.AddAsync([_peers[1]], isLearner: false);
+        Assert.Equal(KvError.None, members.Error);
+        await using var second = await StartAsync(1, akkaCluster);
         var kv = KvNode.Of(first.System).Context;
         await kv.CommitAsync(new KvTxn().Put("config/color", "red"));
         await Eventually.HoldsAsync(() => kv.State.Count(KeyRange.Prefix("audit/")) == 1);
@@ -39,16 +40,21 @@ public sealed class RunsOnLeaderTests : IDisposable
         await stream.Task.Unwrap().WaitAsync(Eventually.Limit);
     }
 
+    /// <summary>The first member starts alone and so leads at once. The election timeout is so long that it stays the leader on a busy machine.</summary>
     private Task<TestHost> StartAsync(int member, string akkaCluster)
     {
         var client = $"http://127.0.0.1:{FreePorts.Next()}";
+        var members = _peers.Take(member + 1).Select(static (url, index) => $"\"m{index}={url}\"");
+        var state = member == 0 ? "new" : "existing";
         return TestHost.StartAsync(akka => akka.WithKvNode($$"""
             kv.akka.cluster = {{akkaCluster}}
             kv.name = m{{member}}
             kv.data-dir = "{{_folder.FullName}}/{{member}}"
             kv.client { listen-urls = ["{{client}}"], advertise-urls = ["{{client}}"] }
             kv.peer { listen-urls = ["{{_peers[member]}}"], advertise-urls = ["{{_peers[member]}}"] }
-            kv.cluster.initial-members = ["m0={{_peers[0]}}", "m1={{_peers[1]}}"]
+            kv.cluster { initial-members = [{{string.Join(", ", members)}}], initial-state = {{state}} }
+            kv.raft.election-timeout = 30s
+            kv.peer.unreachable-after = 30s
             kv.persistence.journal { first-segment-bytes = 64 KiB, segment-bytes = 1 MiB }
             kv.extensions = ["Kv.Extensions.Examples.AuditTrail, Kv.Extensions.Examples"]
             """));
