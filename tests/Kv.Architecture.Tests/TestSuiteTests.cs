@@ -28,6 +28,7 @@ public sealed class TestSuiteTests
     [InlineData(true, "[SystemTier(Suite.Timing, RunsAlone = true)] sealed class ATests;", 0)]
     [InlineData(true, "sealed class A { [InteropFact] void M() { } }", 1)]
     [InlineData(true, "sealed class ATests : Spec;", 1)]
+    [InlineData(true, "abstract class SharedTests : Spec; sealed class ATests : SharedTests;", 1)]
     [InlineData(false, "sealed class ATests : Spec;", 0)]
     [InlineData(false, "[SystemTier(Suite.Core)] sealed class ATests { sealed class Nested { [Theory] void M() { } } }", 1)]
     [InlineData(false, "[SystemTier(Suite.Core), SystemTier(Suite.Browser)] sealed class ATests;", 1)]
@@ -74,7 +75,7 @@ public sealed class TestSuiteTests
     {
         var declaresTests = type.Members.SelectMany(AttributesOf).Any(static attribute => Regex.IsMatch(attribute.Name.ToString(), "(Fact|Theory)$"));
         var mayInheritTests = type.BaseList is not null && type.Identifier.Text.EndsWith("Tests", StringComparison.Ordinal);
-        return declaresTests || mayInheritTests;
+        return !type.Modifiers.Any(SyntaxKind.AbstractKeyword) && (declaresTests || mayInheritTests);
     }
 
     private static IEnumerable<AttributeSyntax> AttributesOf(MemberDeclarationSyntax member) =>

@@ -106,7 +106,7 @@ public sealed partial class TestTierTests
             where use is not null
             from type in TopLevelClass.Matches(file.Code)
             where type.Groups["name"].Value.EndsWith("Tests", StringComparison.Ordinal)
-            where !type.Groups["modifiers"].Value.Contains("static", StringComparison.Ordinal)
+            where type.Groups["modifiers"].Value is not ("static " or "abstract ")
             where !type.Groups["attributes"].Value.Contains("[SystemTier(", StringComparison.Ordinal)
             select $"{file.Path}:{file.LineOf(use.Index)} uses {use.Value}";
     }

@@ -24,7 +24,7 @@ public sealed class RunsOnLeaderTests : IDisposable
     public async Task The_actor_runs_as_an_extension_and_is_refused_with_ActorOf(string akkaCluster)
     {
         await using var first = await StartAsync(0, akkaCluster);
-        var (members, _) = await KvNode.Of(first.System).Membership.AddAsync([_peers[1]], isLearner: false);
+        var (members, _) = await KvNode.Of(first.System).Membership.AddAsync([_peers[1]], isLearner: true);
         Assert.Equal(KvError.None, members.Error);
         await using var second = await StartAsync(1, akkaCluster);
         var kv = KvNode.Of(first.System).Context;
@@ -40,7 +40,7 @@ public sealed class RunsOnLeaderTests : IDisposable
         await stream.Task.Unwrap().WaitAsync(Eventually.Limit);
     }
 
-    /// <summary>The first member starts alone and so leads at once. The election timeout is so long that it stays the leader on a busy machine.</summary>
+    /// <summary>The first member is the only voter, so it leads at once and stays the leader on a busy machine.</summary>
     private Task<TestHost> StartAsync(int member, string akkaCluster)
     {
         var client = $"http://127.0.0.1:{FreePorts.Next()}";
@@ -53,7 +53,6 @@ public sealed class RunsOnLeaderTests : IDisposable
             kv.client { listen-urls = ["{{client}}"], advertise-urls = ["{{client}}"] }
             kv.peer { listen-urls = ["{{_peers[member]}}"], advertise-urls = ["{{_peers[member]}}"] }
             kv.cluster { initial-members = [{{string.Join(", ", members)}}], initial-state = {{state}} }
-            kv.raft.election-timeout = 30s
             kv.peer.unreachable-after = 30s
             kv.persistence.journal { first-segment-bytes = 64 KiB, segment-bytes = 1 MiB }
             kv.extensions = ["Kv.Extensions.Examples.AuditTrail, Kv.Extensions.Examples"]

@@ -12,7 +12,7 @@ namespace Kv.Extensions.Examples.Tests;
 
 [Heavy]
 [SystemTier(Suite.Dotnet)]
-public class ShardedChangeCounterTests : KvExtensionTest
+public sealed class ShardedChangeCounterTests : KvExtensionTest
 {
     /// <summary>A key's version is the number of its puts, so it gives the expected count.</summary>
     [Theory]

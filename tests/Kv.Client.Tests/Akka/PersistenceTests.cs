@@ -18,7 +18,6 @@ public sealed class PersistenceTests(SharedServers servers) : ClientPersistenceT
 public sealed class PersistenceInEtcdTests(SharedServers servers) : ClientPersistenceTests(servers, ServerKind.Etcd);
 
 /// <summary>Starts two programs with Akka.Hosting.</summary>
-[SystemTier(Suite.Core)]
 public abstract class ClientPersistenceTests(SharedServers servers, ServerKind kind) : PersistenceSpec, IAsyncDisposable
 {
     private readonly List<IHost> _hosts = [];
