@@ -115,6 +115,7 @@ public sealed class ClusterTests : IAsyncLifetime
             async () => await (await http.GetAsync(new Uri($"http://{_servers[0].Endpoint}/health"))).Content.ReadAsStringAsync(),
             static body => body.Contains("RAFT NO LEADER", StringComparison.Ordinal));
         Assert.Equal("{\"health\":\"false\",\"reason\":\"RAFT NO LEADER\"}\n", reason);
+        Assert.Equal("k\nv\n", await CtlAt(0, "get", "k", "--consistency=s"));
         Assert.Equal(200, (int)(await http.GetAsync(new Uri($"http://{_servers[0].Endpoint}/livez"))).StatusCode);
         Assert.Equal(503, (int)(await http.GetAsync(new Uri($"http://{_servers[0].Endpoint}/readyz"))).StatusCode);
         Assert.Contains("etcdserver: no leader", await CtlAt(0, "endpoint", "status", "-w", "json"), StringComparison.Ordinal);

@@ -32,6 +32,20 @@ public sealed class KvLockTests(SharedServers servers)
     }
 
     [Theory, EachServer]
+    public async Task A_holder_that_has_lost_its_lock_writes_nothing(ServerKind kind)
+    {
+        await using var kv = await servers.ConnectAsync(kind);
+        await using var held = await new KvLockProvider(kv, ttl: TimeSpan.FromMinutes(10)).CreateLock("lock/fenced").AcquireAsync();
+        await kv.Transaction().If(held.StillHeld).Then(KvOperation.Put("lock-fenced", "held")).CommitAsync();
+
+        await kv.DeleteAsync(KvRange.Prefix("lock/fenced/"));   // as the expiry of its lease does
+        await kv.Transaction().If(held.StillHeld).Then(KvOperation.Put("lock-fenced", "lost")).CommitAsync();
+
+        var entry = await kv.GetAsync("lock-fenced");
+        Assert.Equal("held", entry?.Value.ToString());
+    }
+
+    [Theory, EachServer]
     public async Task Trying_gives_up_immediately_or_after_a_timeout_and_leaves_the_queue(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
