@@ -41,8 +41,18 @@ public sealed class CiRunTests : IDisposable
         Assert.StartsWith("\"browsers\" is not a suite", result.Error, StringComparison.Ordinal);
     }
 
+    /// <summary>The stand-in for a build server lives until the script has ended, so a script that waits for it hangs.</summary>
+    [Fact]
+    public async Task A_phase_does_not_wait_for_a_build_server()
+    {
+        var result = await RunAsync("lint", "nothing", "sh -c \"tail -f --pid=$$ /dev/null > /dev/null 2>&1 &\"");
+
+        Assert.Contains("passed after", result.Succeeded(), StringComparison.Ordinal);
+    }
+
     /// <param name="failingCalls">A pattern of a shell's <c>case</c> for the arguments with which <c>dotnet</c> fails.</param>
-    private Task<CommandResult> RunAsync(string arguments, string failingCalls)
+    /// <param name="build">The commands that <c>dotnet build</c> runs.</param>
+    private Task<CommandResult> RunAsync(string arguments, string failingCalls, string build = "")
     {
         var script = $$"""
             cd "$0"
@@ -56,6 +66,7 @@ public sealed class CiRunTests : IDisposable
             dotnet() {
               case "$*" in
                 {{failingCalls}}) return 1 ;;
+                build*) {{build}} ;;
                 *--results-directory*) mkdir -p "${!#}" && echo "testName=\"$*" > "${!#}/results.trx" ;;
               esac
             }
