@@ -154,8 +154,7 @@ public sealed class SilentMemberTests
         Assert.True((await kv.Transaction().If(held.StillHeld).CommitAsync()).Succeeded);
         Failover.Stall.Check("stalls", stalls);
 
-        // Two followers draw the same of ten timeouts in one election of ten. Chance then exceeds 5 of 6, or 9 of 20, in less than one run of 100,000.
-        Assert.InRange(repeatedElections, 0, (rounds / 3) + 3);
+        Assert.InRange(repeatedElections, 0, rounds / 3);
     }
 
     private static Func<Task> CutOff(ProcessCluster cluster, KvServer member)
