@@ -70,8 +70,16 @@ public sealed class SilentMemberTests
     [SystemTier(Suite.Timing)]
     public sealed class IsolatedLeader
     {
-        [Theory, EachServer]
-        public Task They_also_survive_a_leader_that_is_cut_off(ServerKind kind) => SurviveAsync(kind, rounds: 6, CutOff);
+        [Fact]
+        public Task They_also_survive_a_leader_that_is_cut_off() => SurviveAsync(ServerKind.KvActors, rounds: 20, CutOff);
+    }
+
+    /// <inheritdoc cref="PausedLeader"/>
+    [SystemTier(Suite.Timing)]
+    public sealed class IsolatedLeaderOfEtcd
+    {
+        [Fact]
+        public Task They_also_survive_a_leader_that_is_cut_off() => SurviveAsync(ServerKind.Etcd, rounds: 20, CutOff);
     }
 
     /// <inheritdoc cref="PausedLeader"/>
