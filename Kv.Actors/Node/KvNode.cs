@@ -119,6 +119,9 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>The memory of keys at which the NOSPACE alarm is raised.</summary>
     internal KeyMemoryLimit KeyMemoryLimit => KeyMemoryLimit.Of(PublishedState.Current.Members, Status.Self, Settings.KeyMemoryBytes);
 
+    /// <inheritdoc cref="NodeSetup.Refusals"/>
+    internal Refusals Refusals => _setup.Refusals;
+
     /// <summary>Runs work outside actors.</summary>
     internal BackgroundExecutor Executor => _setup.Shared.Executor;
 

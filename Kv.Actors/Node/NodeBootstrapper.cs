@@ -54,7 +54,7 @@ internal sealed class NodeBootstrapper
         _host = host;
         _metrics = metrics;
         _wait = new DiskWait(host.Clock);
-        _settings = KvSettings.Read(config);
+        _settings = KvSettings.Read(config, host.Memory);
         _systems = new ActorSystemPlan(config, _settings, given, host);
         _disk = _settings.UnsafeNoFsync ? new UnsyncedDisk(host.Disk) : host.Disk;
     }
@@ -149,7 +149,7 @@ internal sealed class NodeBootstrapper
         storage.Disk = _disk;
         storage.Executor = _host.Executor;
         storage.Clock = _host.Clock;
-        storage.ReplayThrottle = _host.Executor.HasThreads ? new ReplayThrottle(RaftActor.Id, MemoryBudget.OfProcess.LogBytes) : null;
+        storage.ReplayThrottle = _host.Executor.HasThreads ? new ReplayThrottle(RaftActor.Id, _host.Memory.LogBytes) : null;
         storage.WalObserver = new WalObserver(_metrics, _wait, system);
         storage.CheckpointObserver = new CheckpointMetrics(_metrics);
         return (system, transport);
@@ -187,8 +187,11 @@ internal sealed class NodeBootstrapper
             AppliedLog = _backupStore is null ? null : new AppliedLog(settings.ContinuousBackup.BufferBytes),
         };
         member.Status.WaitForData(() => LineageAgreement.IsCurrent(member.PublishedState.Current, member.Status.Lineage, identity.Member));
+        var refusalLog = Logging.GetLogger(system, nameof(Refusals));
+        var refusals = new Refusals(_metrics, clock, line => refusalLog.Warning("{0}", line));
         var setup = new NodeSetup(settings, member, new SharedServices(clock, executor, _metrics), _host)
         {
+            Refusals = refusals,
             Identity = identity,
             Incarnations = started.Incarnations,
             IncarnationFile = started.IncarnationFile,

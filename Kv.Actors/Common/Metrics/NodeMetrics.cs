@@ -168,6 +168,12 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_tenant_*</c>.</summary>
     internal TenantMetrics Tenants { get; }
 
+    internal MetricFamily<Gauge> LimitUsed { get; }
+
+    internal MetricFamily<Gauge> LimitSize { get; }
+
+    internal MetricFamily<Counter> LimitRefusals { get; }
+
     /// <summary><c>kvactors_akka_held_turns_total</c>: Number of times a busy actor in the Akka cluster was throttled.</summary>
     public Counter HeldTurns { get; }
 
@@ -399,6 +405,9 @@ public sealed class NodeMetrics
             "kvactors_backup_retention_failing", "1 if this member could not delete outdated backups after it had written the newest one.");
         ContinuousBackup = new ContinuousBackupMetrics(registry);
         Tenants = new TenantMetrics(registry);
+        LimitUsed = registry.Gauges("kvactors_limit_used", "Use of a limit on this member, as a number or in bytes.", "limit");
+        LimitSize = registry.Gauges("kvactors_limit_size", "Present size of a limit, in the unit of its use.", "limit");
+        LimitRefusals = registry.Counters("kvactors_limit_refusals_total", "Number of requests and connections refused at a limit.", "limit");
         HeldTurns = registry.Counter(
             "kvactors_akka_held_turns_total", "Number of times a busy actor in the Akka cluster was throttled because the store needed the CPU.");
         CheckpointDuration = registry.Histogram("etcd_snap_db_save_total_duration_seconds", "Time to write a checkpoint, in seconds.", 0.1, 2, 10);

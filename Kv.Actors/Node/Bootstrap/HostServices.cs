@@ -1,5 +1,6 @@
 using Kv.Actors.Clustering;
 using Kv.Actors.Membership;
+using Kv.Actors.Model;
 using Kv.Actors.Raft;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
@@ -17,6 +18,9 @@ public sealed record HostServices
 
     /// <summary>The file system.</summary>
     public IDisk Disk { get; init; } = PhysicalDisk.Instance;
+
+    /// <summary>The memory that the node may use.</summary>
+    internal MemoryBudget Memory { get; init; } = MemoryBudget.OfProcess;
 
     /// <summary>Wall and monotonic time.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;

@@ -4,6 +4,7 @@ using Kv.Actors.Auth;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Lease;
 using Kv.Actors.Membership;
+using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Peers;
@@ -37,6 +38,9 @@ internal sealed record NodeSetup(KvSettings Settings, MemberState Member, Shared
 
     /// <summary>Replicates requests.</summary>
     public required Proposer Proposer { get; init; }
+
+    /// <summary>The metrics and log lines of all limits.</summary>
+    public required Refusals Refusals { get; init; }
 
     /// <summary>Tokens of users who logged in.</summary>
     public required SimpleTokens Tokens { get; init; }

@@ -35,7 +35,7 @@ internal sealed record ContinuousBackupSettings
     public TimeSpan SurveyInterval => new[] { TimeSpan.FromMinutes(5), BaseInterval / 2, VerifyInterval / 8 }.Min();
 
     /// <summary>Reads and validates the settings.</summary>
-    public static ContinuousBackupSettings Read(Config config)
+    public static ContinuousBackupSettings Read(Config config, MemoryBudget memory)
     {
         var retention = NotNegative(config, "kv.backup.continuous.retention");
         var baseInterval = Time(config, "kv.backup.continuous.base-interval", TimeSpan.FromSeconds(1));
@@ -48,7 +48,7 @@ internal sealed record ContinuousBackupSettings
             BaseInterval = retention > TimeSpan.Zero
                 ? TimeSpan.FromTicks(Math.Clamp(retention.Ticks / 4, TimeSpan.TicksPerSecond, baseInterval.Ticks))
                 : baseInterval,
-            BufferBytes = BytesOrAuto(config, "kv.backup.continuous.buffer-bytes", 1 << 20, MemoryBudget.OfProcess.BacklogBytes),
+            BufferBytes = BytesOrAuto(config, "kv.backup.continuous.buffer-bytes", 1 << 20, memory.BacklogBytes),
             VerifyInterval = Time(config, "kv.backup.continuous.verify-interval", TimeSpan.FromSeconds(1)),
             VerifyBytesPerSecond = Bytes(config, "kv.backup.continuous.verify-bytes-per-second", 64 << 10),
         };

@@ -138,6 +138,9 @@ public sealed record KvSettings
     /// <summary>Quota of persisted events, in bytes.</summary>
     public required long EventQuotaBytes { get; init; }
 
+    /// <summary>The memory from which the automatic limits follow.</summary>
+    internal MemoryBudget Memory { get; init; } = MemoryBudget.OfProcess;
+
     /// <summary>Bytes of values kept in memory; those of a larger store are read from checkpoints and the log.</summary>
     public required long ValueMemoryBytes { get; init; }
 
@@ -258,12 +261,15 @@ public sealed record KvSettings
 
     /// <summary>Reads and validates the settings.</summary>
     /// <exception cref="InvalidDataException">A key is missing or out of bounds; the message names it.</exception>
-    public static KvSettings Read(Config config)
+    public static KvSettings Read(Config config) => Read(config, MemoryBudget.OfProcess);
+
+    /// <inheritdoc cref="Read(Config)"/>
+    internal static KvSettings Read(Config config, MemoryBudget memory)
     {
         ArgumentNullException.ThrowIfNull(config);
         try
         {
-            return ReadChecked(config);
+            return ReadChecked(config, memory);
         }
         catch (Exception wrong) when (wrong is ConfigurationException or FormatException or OverflowException or ArgumentOutOfRangeException)
         {
@@ -271,7 +277,7 @@ public sealed record KvSettings
         }
     }
 
-    private static KvSettings ReadChecked(Config config)
+    private static KvSettings ReadChecked(Config config, MemoryBudget memory)
     {
         var name = config.GetString("kv.name");
         var dataDir = config.GetString("kv.data-dir");
@@ -279,13 +285,13 @@ public sealed record KvSettings
         var walDir = config.GetString("kv.wal-dir");
         var quota = Number(config, "kv.store.quota-bytes");
         var mode = OneOf(config, "kv.compaction.auto-mode", "periodic", "revision");
-        var memory = MemoryBudget.OfProcess;
         CheckTimes(config);
         var advertised = Strings(config, "kv.peer.advertise-urls");
         var initial = InitialCluster.Parse(Strings(config, "kv.cluster.initial-members"));
         return new KvSettings
         {
             Name = name,
+            Memory = memory,
             DataDir = dataDir,
             WalDir = string.IsNullOrEmpty(walDir) ? Path.Combine(dataDir, "member", "wal") : walDir,
             AdvertiseClientUrls = Strings(config, "kv.client.advertise-urls"),
@@ -362,8 +368,8 @@ public sealed record KvSettings
                 Keep = AtLeast(config, "kv.backup.keep", 0),
                 KeepFor = NotNegative(config, "kv.backup.keep-for"),
             },
-            ContinuousBackup = ContinuousBackupSettings.Read(config),
-            ZooKeeper = Switch(config, "kv.zookeeper.enabled") ? ZooKeeperSettings.Read(config) : null,
+            ContinuousBackup = ContinuousBackupSettings.Read(config, memory),
+            ZooKeeper = Switch(config, "kv.zookeeper.enabled") ? ZooKeeperSettings.Read(config, memory) : null,
             Tenants = new TenantLimits(
                 AtLeast(config, "kv.tenants.busy-percent", 1, 100) / 100.0,
                 Positive(config, "kv.tenants.max-wait"),

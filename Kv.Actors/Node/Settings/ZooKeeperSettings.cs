@@ -52,7 +52,7 @@ internal sealed record ZooKeeperSettings
     public required IReadOnlyList<string> Words { get; init; }
 
     /// <exception cref="ConfigurationException">A setting is invalid; the message names it.</exception>
-    public static ZooKeeperSettings Read(Config config)
+    public static ZooKeeperSettings Read(Config config, MemoryBudget memory)
     {
         var shortest = Time(config, "kv.zookeeper.min-session-timeout", TimeSpan.FromMilliseconds(100));
         Time(config, "kv.zookeeper.max-session-timeout", shortest);
@@ -62,7 +62,7 @@ internal sealed record ZooKeeperSettings
             MaxSessionTimeout = AtMost(config, "kv.zookeeper.max-session-timeout", TimeSpan.FromDays(7)),
             MaxRequestBytes = (int)Math.Min(Bytes(config, "kv.zookeeper.max-request-bytes", 1024), 1 << 30),
             MaxConnectionsPerAddress = AtLeast(config, "kv.zookeeper.max-connections-per-address", 0),
-            MaxWatchBytes = BytesOrAuto(config, "kv.zookeeper.max-watch-bytes", 0, MemoryBudget.OfProcess.TreeWatchBytes),
+            MaxWatchBytes = BytesOrAuto(config, "kv.zookeeper.max-watch-bytes", 0, memory.TreeWatchBytes),
             MaxHistoryBytes = Bytes(config, "kv.zookeeper.max-history-bytes", 0),
             SweepInterval = Time(config, "kv.zookeeper.sweep-interval", TimeSpan.FromMilliseconds(100)),
             SuperDigest = config.GetString("kv.zookeeper.super-digest") is var digest && (digest.Length == 0 || IsDigest(digest))
