@@ -201,6 +201,7 @@ internal sealed class NodeBootstrapper
             {
                 EventQuotaBytes = settings.EventQuotaBytes,
                 KeyMemoryBytes = settings.KeyMemoryBytes,
+                Memory = settings.Memory,
                 Leases = new LeaseLimit(new SharedLimit(settings.MaxLeases)),
             },
             Tokens = new SimpleTokens(settings.Auth.TokenLife),

@@ -40,7 +40,7 @@ public static class AppliedOperationMetrics
             case InternalRaftRequest.BodyOneofCase.DeleteRange:
                 done.Delete(request.DeleteRange);
                 break;
-            case InternalRaftRequest.BodyOneofCase.Txn when applied.Response is TxnResponse response:
+            case InternalRaftRequest.BodyOneofCase.Txn when TxnResponseEncoder.OutlineOf(applied.Response) is { } response:
                 var compared = default(Done);
                 done.Txn(request.Txn, response, ref compared);
                 compared.AddTo(metrics);               // etcd compares in a transaction of its own, before the one that writes

@@ -11,6 +11,7 @@ internal static class ResponseHeaders
     {
         PutResponse put => put.Header,
         TxnResponse txn => txn.Header,
+        TxnResponseEncoder txn => txn.Outline.Header,
         DeleteRangeResponseEncoder delete => delete.Header,
         LeaseGrantResponse grant => grant.Header,
         LeaseRevokeResponse revoke => revoke.Header,

@@ -25,9 +25,11 @@ internal sealed partial class StoreActor
         [
             ("took", took), ("expected-duration", _setup.Limits.SlowApply), ("prefix", ""),
             ("request", _slowest is { } slowest ? RequestText.Describe(slowest.Request) : ""),
-            ("response", _slowest?.Response is IMessage response ? FormattableString.Invariant($"size:{response.CalculateSize()}") : ""),
+            ("response", SizeOf(_slowest?.Response) is { } size ? FormattableString.Invariant($"size:{size}") : ""),
             ("index", index), ("entries", entries),
         ]);
+
+    private static long? SizeOf(object? response) => (response as TxnResponseEncoder)?.Size() ?? (response as IMessage)?.CalculateSize();
 
     /// <summary>Logs requests that matter to operators, and counts alarms for diverged data.</summary>
     private void LogApplied(InternalRaftRequest request, ApplyResult applied, string? versionBefore)

@@ -291,7 +291,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         var before = request.BodyCase == InternalRaftRequest.BodyOneofCase.Compaction && IsNew(entry.Index) ? _machine.Store.Publish() : null;
         var keysBefore = _machine.Store.Stats.Keys;
         var versionBefore = _machine.Root.ClusterVersion;
-        var applied = _machine.Apply(request, entry.Index, isAwaited: proposal is not null);
+        var applied = _machine.Apply(request, entry.Index, isAwaited: proposal is not null, encodesTxn: proposal is Proposal<TxnResponseEncoder>);
         if (before is not null && applied.Error == KvError.None)
         {
             _hashes.Add(before, request.Compaction.Revision);

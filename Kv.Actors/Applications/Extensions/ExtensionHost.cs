@@ -143,6 +143,11 @@ internal sealed class ExtensionHost : NodeFeature
         }
 
         var root = await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);
+        if (root.Ok && TxnResponseLimit.IsTooMuch(root.Value.Kv, txn, _setup.Settings.Memory.InProcessResponseBytes))
+        {
+            return KvError.AnswerTooLarge;
+        }
+
         return root.Ok ? KvApplier.ReadTxn(root.Value.Kv, txn) : root.Error;
     }
 

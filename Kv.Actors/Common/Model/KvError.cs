@@ -24,7 +24,7 @@ public enum KvError
     /// <summary>Txn exceeds max-txn-ops, or its ranges scan too many keys.</summary>
     TooManyOps,
 
-    /// <summary>The answer to a txn exceeds what may be sent. What it wrote stays written.</summary>
+    /// <summary>The response to a transaction or a delete could exceed what may be sent. Nothing was written.</summary>
     AnswerTooLarge,
 
     /// <summary>Txn modifies a key twice.</summary>

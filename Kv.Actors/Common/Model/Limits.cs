@@ -1,6 +1,6 @@
 namespace Kv.Actors.Model;
 
-/// <summary>Default limits of a request; all but that of a transaction's answer are etcd's.</summary>
+/// <summary>Default limits of a request; they are etcd's unless stated otherwise.</summary>
 public static class Limits
 {
     /// <summary>Largest replicated request, in bytes, unless configured: 1.5 MiB.</summary>
@@ -12,7 +12,7 @@ public static class Limits
     /// <summary>Operations in one level of a transaction, unless configured.</summary>
     public const int DefaultMaxTxnOps = 128;
 
-    /// <summary>Bytes of keys and values in the answer to one transaction: 256 MiB. etcd sends up to 2 GiB, or runs out of memory.</summary>
+    /// <summary>No longer enforced: as in etcd, a transaction's response may have 2 GiB.</summary>
     public const long MaxTxnAnswerBytes = 256L * 1024 * 1024;
 
     /// <summary>Bytes of values that the conditions of one transaction may compare over ranges of keys: 256 MiB. etcd has no such limit.</summary>

@@ -40,8 +40,8 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>This member's proposals that are not applied yet. The log's buffers and a checkpoint each copy those of all members.</summary>
     public long WaitingWriteBytes => HeapBytes / 32;
 
-    /// <summary>The response of one transaction, which is built in one piece and then encoded.</summary>
-    public long TxnAnswerBytes => Part(12, most: Limits.MaxTxnAnswerBytes);
+    /// <summary>A transaction's response for an extension or another caller in the process, which gets it as one object.</summary>
+    public long InProcessResponseBytes => HeapBytes / 4;
 
     /// <summary>The unsent events of one watch stream, or the unprocessed input of one connection.</summary>
     public long ClientQueueBytes => Part(3072, most: MiB);

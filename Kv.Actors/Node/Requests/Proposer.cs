@@ -32,6 +32,8 @@ internal sealed class Proposer(
     /// <summary>This member's limit for the memory of keys. See <see cref="KeyMemoryLimit"/>.</summary>
     public long KeyMemoryBytes { get; init; } = long.MaxValue;
 
+    public MemoryBudget Memory { get; init; } = new(long.MaxValue);
+
     public LeaseLimit Leases { get; init; } = new(new SharedLimit(int.MaxValue));
 
     /// <summary>Number of proposals that wait for an answer.</summary>
@@ -129,6 +131,11 @@ internal sealed class Proposer(
         if (refusal == KvError.None && request.Txn is { } txn && TxnValueLimit.IsTooMuch(root.Kv, txn))
         {
             return Refused<TResponse>(KvError.TooManyOps);
+        }
+
+        if (refusal == KvError.None && TxnResponseLimit.IsTooMuch<TResponse>(root.Kv, request, Memory))
+        {
+            return Refused<TResponse>(KvError.AnswerTooLarge);
         }
 
         if (request.BodyCase is InternalRaftRequest.BodyOneofCase.LeaseGrant or InternalRaftRequest.BodyOneofCase.Module)

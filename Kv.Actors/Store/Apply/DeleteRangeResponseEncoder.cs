@@ -28,16 +28,7 @@ public sealed class DeleteRangeResponseEncoder(ResponseHeader header, long delet
     public override ReadOnlySpan<KeyVersion> Kvs => previous is null ? [] : previous.Kvs;
 
     /// <inheritdoc/>
-    public override long CountOwnBytes()
-    {
-        var bytes = 0L;
-        foreach (var kv in Kvs)
-        {
-            bytes += kv.Key.Length + (kv.InFile is null ? kv.ValueLength : 0);
-        }
-
-        return bytes;
-    }
+    public override long CountOwnBytes() => VersionList.MemoryOf(Kvs);
 
     /// <inheritdoc/>
     protected override int HeadSize => _head.CalculateSize();

@@ -35,13 +35,7 @@ public abstract class KeyValueResponseEncoder(byte kvTag, bool keysOnly)
             return _size;
         }
 
-        var size = (long)HeadSize + TailSize;
-        foreach (var kv in Kvs)
-        {
-            size += KvWire.KeyValueFieldSize(kv, keysOnly);
-        }
-
-        return _size = size;
+        return _size = HeadSize + VersionList.SizeOf(Kvs, keysOnly) + TailSize;
     }
 
     /// <summary>Writes the message, <see cref="Size"/> bytes, into <paramref name="output"/>.</summary>

@@ -15,6 +15,9 @@ namespace Kv.Actors.Apply;
 /// <param name="leases">Which leases exist, and their keys.</param>
 public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
 {
+    private Func<MvccStore.WriteTxn, PutRequest, KeyVersion?>? _put;
+    private Func<MvccStore.WriteTxn, DeleteRangeRequest, RangeResult>? _deleteRange;
+
     /// <summary>The store that requests are applied to.</summary>
     public MvccStore Store => store;
 
@@ -53,8 +56,16 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
     public Outcome<TxnResponse> Apply(TxnRequest request, bool isAwaited = true)
     {
         ArgumentNullException.ThrowIfNull(request);
+        return AsMessage(ApplyEncoded(request, isAwaited, inlineBytes: long.MaxValue));
+    }
+
+    /// <summary>Runs a transaction, and leaves the keys and values of a large response to its encoder.</summary>
+    internal Outcome<TxnResponseEncoder> ApplyEncoded(TxnRequest request, bool isAwaited = true, long inlineBytes = TxnEvaluator.SmallResponseBytes)
+    {
+        _put ??= Put;
+        _deleteRange ??= DeleteRange;
         var txn = store.BeginTxn();
-        var outcome = new TxnEvaluator(txn, leases, isAwaited).Evaluate(request, Put, DeleteRange);
+        var outcome = new TxnEvaluator(txn, leases, isAwaited, inlineBytes).Evaluate(request, _put, _deleteRange);
         txn.End();
         return outcome;
     }
@@ -120,10 +131,16 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(request);
-        return state is MvccRoot { IsPartial: true }
-            ? KvError.TakeoverCopying
-            : new TxnEvaluator(state, leases: null, isAwaited: true).Evaluate(request, put: null, delete: null);
+        return AsMessage(ReadTxnEncoded(state, request, inlineBytes: long.MaxValue));
     }
+
+    /// <summary>Like <see cref="ReadTxn"/>, but leaves the keys and values of a large response to its encoder.</summary>
+    internal static Outcome<TxnResponseEncoder> ReadTxnEncoded(IKvReader state, TxnRequest request, long inlineBytes = TxnEvaluator.SmallResponseBytes) =>
+        state is MvccRoot { IsPartial: true }
+            ? KvError.TakeoverCopying
+            : new TxnEvaluator(state, leases: null, isAwaited: true, inlineBytes).Evaluate(request, put: null, delete: null);
+
+    private static Outcome<TxnResponse> AsMessage(Outcome<TxnResponseEncoder> complete) => complete.Ok ? complete.Value.Outline : complete.Error;
 
     /// <summary>Checks a put against the state: its lease exists, and so does the key whose value or lease it keeps.</summary>
     internal static KvError CheckPut(IKvReader state, ILeaseAttachments leases, PutRequest request)

@@ -98,12 +98,13 @@ internal sealed partial class StateMachine
     }
 
     /// <summary>
-    /// Applies one request. The changes and the error are the same on every member, except for three errors of writes that were applied:
-    /// <see cref="KvError.NoSpace"/>, from a member that is over its own quota, <see cref="KvError.AnswerTooLarge"/> and <see cref="KvError.ValueLost"/>.
+    /// Applies one request. The changes and the error are the same on every member, except for two errors of writes that were applied:
+    /// <see cref="KvError.NoSpace"/>, from a member that is over its own quota, and <see cref="KvError.ValueLost"/>.
     /// </summary>
     /// <param name="index">Index of its log entry, which tokens are derived from.</param>
     /// <param name="isAwaited">Whether a caller on this member waits for the response. If not, the response's values are not read.</param>
-    public ApplyResult Apply(InternalRaftRequest request, ulong index = 0, bool isAwaited = true)
+    /// <param name="encodesTxn">Whether the caller takes a <see cref="TxnResponseEncoder"/> instead of a complete message.</param>
+    public ApplyResult Apply(InternalRaftRequest request, ulong index = 0, bool isAwaited = true, bool encodesTxn = false)
     {
         ArgumentNullException.ThrowIfNull(request);
         if (RequestAccess.Check(_auth, request, _canWriteKeysOf) is var forbidden and not KvError.None)
@@ -123,7 +124,7 @@ internal sealed partial class StateMachine
 
         var isOverQuota = WriteAdmission.IsOverQuota(WriteCost.Of(request), Store.Stats, _quotaBytes);
         _leaseOwner = request.Header?.Tenant ?? 0;
-        var applied = Execute(request, index, isAwaited);
+        var applied = Execute(request, index, isAwaited, encodesTxn);
         Store.CountLeases(_leases.Count);
         if (!isOverQuota || applied.Error != KvError.None)
         {
@@ -134,7 +135,7 @@ internal sealed partial class StateMachine
         return new ApplyResult(null, KvError.NoSpace);
     }
 
-    private ApplyResult Execute(InternalRaftRequest request, ulong index, bool isAwaited)
+    private ApplyResult Execute(InternalRaftRequest request, ulong index, bool isAwaited, bool encodesTxn)
     {
         switch (request.BodyCase)
         {
@@ -143,7 +144,7 @@ internal sealed partial class StateMachine
             case InternalRaftRequest.BodyOneofCase.DeleteRange:
                 return Answer(_kv.Apply(request.DeleteRange));
             case InternalRaftRequest.BodyOneofCase.Txn:
-                return Answer(_kv.Apply(request.Txn, isAwaited));
+                return encodesTxn ? Answer(_kv.ApplyEncoded(request.Txn)) : Answer(_kv.Apply(request.Txn, isAwaited));
             case InternalRaftRequest.BodyOneofCase.Compaction:
                 return Answer(_kv.Apply(request.Compaction));
             case InternalRaftRequest.BodyOneofCase.LeaseGrant:

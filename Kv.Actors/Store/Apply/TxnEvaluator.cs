@@ -19,11 +19,19 @@ namespace Kv.Actors.Apply;
 /// <param name="state">A root for a read-only transaction, the open write transaction otherwise.</param>
 /// <param name="leases">Null for a read-only transaction.</param>
 /// <param name="isAwaited">Whether a caller waits for the response. If not, as on other members and during replay, nothing is read for it.</param>
-internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, bool isAwaited)
+/// <param name="inlineBytes">The memory for keys and values in the response's message. The others are left to its encoder.</param>
+internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, bool isAwaited, long inlineBytes)
 {
+    /// <summary>The inline bytes of a response that is sent to a client. Up to this size, a message is cheaper than a template.</summary>
+    public const long SmallResponseBytes = 16 * 1024;
+
+    /// <summary>The memory of a key's objects in a message.</summary>
+    private const int KeyValueBytes = 150;
+
     private readonly List<bool> _path = [];
     private int _next;
     private long _answerBytes;
+    private Dictionary<ResponseOp, VersionList>? _deferred;
     private Func<MvccStore.WriteTxn, PutRequest, KeyVersion?>? _put;
     private Func<MvccStore.WriteTxn, DeleteRangeRequest, RangeResult>? _delete;
     private ByteString? _deletedFrom;
@@ -35,10 +43,10 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     /// <param name="put">Puts a key and returns its previous version.</param>
     /// <param name="delete">Deletes a range and returns the versions that were in it.</param>
     /// <returns>
-    /// An error means that nothing was changed, except for <see cref="KvError.AnswerTooLarge"/> and <see cref="KvError.ValueLost"/>, which are detected
-    /// while the response is built and only if a caller waits for it.
+    /// An error means that nothing was changed, except for <see cref="KvError.ValueLost"/>, which is detected while the response is built
+    /// and only if a caller waits for it.
     /// </returns>
-    internal Outcome<TxnResponse> Evaluate(
+    internal Outcome<TxnResponseEncoder> Evaluate(
         TxnRequest request,
         Func<MvccStore.WriteTxn, PutRequest, KeyVersion?>? put,
         Func<MvccStore.WriteTxn, DeleteRangeRequest, RangeResult>? delete)
@@ -70,7 +78,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
             return KvError.ValueLost;
         }
 
-        return _answerBytes <= MemoryBudget.OfProcess.TxnAnswerBytes ? response : KvError.AnswerTooLarge;
+        return new TxnResponseEncoder(response, _deferred);
     }
 
     private void Decide(TxnRequest request)
@@ -174,9 +182,9 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         {
             response.Responses.Add(op.RequestCase switch
             {
-                RequestOp.RequestOneofCase.RequestRange => new ResponseOp { ResponseRange = Range(op.RequestRange) },
-                RequestOp.RequestOneofCase.RequestPut => new ResponseOp { ResponsePut = Put(op.RequestPut) },
-                RequestOp.RequestOneofCase.RequestDeleteRange => new ResponseOp { ResponseDeleteRange = DeleteRange(op.RequestDeleteRange) },
+                RequestOp.RequestOneofCase.RequestRange => Range(op.RequestRange),
+                RequestOp.RequestOneofCase.RequestPut => Put(op.RequestPut),
+                RequestOp.RequestOneofCase.RequestDeleteRange => DeleteRange(op.RequestDeleteRange),
                 RequestOp.RequestOneofCase.RequestTxn => new ResponseOp { ResponseTxn = Execute(op.RequestTxn) },
                 _ => new ResponseOp(),      // an op with no request set is refused before it is proposed
             });
@@ -187,17 +195,24 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
 
     private MvccStore.WriteTxn Txn => (MvccStore.WriteTxn)state;
 
-    private PutResponse Put(PutRequest request)
+    private ResponseOp Put(PutRequest request)
     {
         var previous = Required(_put)(Txn, request);
-        return KvMapper.ToResponse(Txn.WriteRevision, request.PrevKv && previous is not null && HasRoomFor([previous]) ? previous : null);
+        var op = new ResponseOp { ResponsePut = KvMapper.ToResponse(Txn.WriteRevision, previous: null) };
+        if (isAwaited && request.PrevKv && previous is not null && !TryDefer(op, [previous]))
+        {
+            op.ResponsePut.PrevKv = KvMapper.ToKeyValue(previous);
+        }
+
+        return op;
     }
 
-    private DeleteRangeResponse DeleteRange(DeleteRangeRequest request)
+    private ResponseOp DeleteRange(DeleteRangeRequest request)
     {
         var deleted = Required(_delete)(Txn, request).Kvs;
         var response = new DeleteRangeResponse { Header = new ResponseHeader { Revision = state.CurrentRevision }, Deleted = deleted.Length };
-        if (request.PrevKv && HasRoomFor(deleted))
+        var op = new ResponseOp { ResponseDeleteRange = response };
+        if (isAwaited && request.PrevKv && !TryDefer(op, deleted))
         {
             foreach (var previous in deleted)
             {
@@ -205,44 +220,64 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
             }
         }
 
-        return response;
+        return op;
     }
 
     /// <summary>Reads a range, unless no caller waits for the response.</summary>
-    private RangeResponse Range(RangeRequest request)
+    private ResponseOp Range(RangeRequest request)
     {
-        if (!HasRoomFor([]))
-        {
-            return new RangeResponse();
-        }
-
         try
         {
-            var found = state.Range(KvMapper.QueryOf(request)).Value
-                ?? throw new InvalidOperationException($"range at revision {request.Revision} failed after it was checked, at {state.CurrentRevision}");
-            return HasRoomFor(found.Kvs, request.KeysOnly) ? KvMapper.ToResponse(found, request.KeysOnly) : new RangeResponse();
+            if (isAwaited)
+            {
+                return Read(request);
+            }
         }
         catch (LostValueException)
         {
             _lacksValue = true;                                // the writes must go on, because a replay of the log makes them
-            return new RangeResponse();
         }
+
+        return new ResponseOp { ResponseRange = new RangeResponse() };
     }
 
-    /// <summary>Adds up the response's size before its values are read, because they may not fit in memory. False if no caller gets the response.</summary>
-    private bool HasRoomFor(ReadOnlySpan<KeyVersion> kvs, bool keysOnly = false)
+    private ResponseOp Read(RangeRequest request)
     {
-        if (!isAwaited)
+        var found = state.Range(KvMapper.QueryOf(request)).Value
+            ?? throw new InvalidOperationException($"range at revision {request.Revision} failed after it was checked, at {state.CurrentRevision}");
+        var op = new ResponseOp();
+        if (!TryDefer(op, found.Kvs, request.KeysOnly))
+        {
+            op.ResponseRange = KvMapper.ToResponse(found, request.KeysOnly);
+            return op;
+        }
+
+        if (!request.KeysOnly && _answerBytes <= TxnResponseLimit.MaxEncodedBytes)         // a larger response is never sent
+        {
+            VerifiedRange.PrepareValues(state, found.Kvs, request.Revision);
+        }
+
+        op.ResponseRange = new RangeResponse { Header = new ResponseHeader { Revision = found.Revision }, Count = found.Count, More = found.More };
+        return op;
+    }
+
+    /// <summary>Leaves an operation's keys to the encoder if the response has outgrown its inline bytes.</summary>
+    private bool TryDefer(ResponseOp op, ReadOnlySpan<KeyVersion> kvs, bool keysOnly = false)
+    {
+        foreach (var kv in kvs)
+        {
+            _answerBytes += KeyValueBytes + kv.Key.Length + (keysOnly ? 0 : kv.ValueLength);
+        }
+
+        if (kvs.IsEmpty || _answerBytes <= inlineBytes)
         {
             return false;
         }
 
-        foreach (var kv in kvs)
-        {
-            _answerBytes += kv.Key.Length + (keysOnly ? 0 : kv.ValueLength);
-        }
-
-        return _answerBytes <= MemoryBudget.OfProcess.TxnAnswerBytes;
+        // A copy, because the array of a sorted or filtered range also has the keys that are not returned.
+        _deferred ??= new Dictionary<ResponseOp, VersionList>(ReferenceEqualityComparer.Instance);
+        _deferred.Add(op, new VersionList(kvs.ToArray(), keysOnly));
+        return true;
     }
 
     private static T Required<T>(T? writer)

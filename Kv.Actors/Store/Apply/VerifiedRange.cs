@@ -18,12 +18,7 @@ internal static class VerifiedRange
                 return found;
             }
 
-            ValuePrefetch.Begin(found.Value.Kvs);
-            if (query.Revision > 0)
-            {
-                ReadSuperseded(keys, found.Value.Kvs);
-            }
-
+            PrepareValues(keys, found.Value.Kvs, query.Revision);
             return found;
         }
         catch (LostValueException)
@@ -32,7 +27,18 @@ internal static class VerifiedRange
         }
     }
 
-    private static void ReadSuperseded(MvccRoot keys, ReadOnlySpan<KeyVersion> versions)
+    /// <summary>Prefetches the values of a range that was read at a revision, and verifies those that can be lost.</summary>
+    /// <exception cref="LostValueException">A value is lost.</exception>
+    public static void PrepareValues(IKvReader keys, ReadOnlySpan<KeyVersion> versions, long revision)
+    {
+        ValuePrefetch.Begin(versions);
+        if (revision > 0)
+        {
+            ReadSuperseded(keys, versions);
+        }
+    }
+
+    private static void ReadSuperseded(IKvReader keys, ReadOnlySpan<KeyVersion> versions)
     {
         foreach (var version in versions)
         {

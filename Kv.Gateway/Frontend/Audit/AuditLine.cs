@@ -113,7 +113,7 @@ internal static class AuditLine
             return default;
         }
 
-        var changes = request is TxnRequest txn ? ChangesIn(txn, response as TxnResponse).ToList() : [];
+        var changes = request is TxnRequest txn ? ChangesIn(txn, TxnResponseEncoder.OutlineOf(response)).ToList() : [];
         return request is TxnRequest && changes.Count == 0 ? default : Line(at, scope, KebabCase(method), json =>
         {
             _requests[request.GetType()](json, request);
@@ -219,6 +219,7 @@ internal static class AuditLine
         PutResponse put => put.Header,
         DeleteRangeResponseEncoder delete => delete.Header,
         TxnResponse txn => txn.Header,
+        TxnResponseEncoder txn => txn.Outline.Header,
         LockResponse locked => locked.Header,
         UnlockResponse unlocked => unlocked.Header,
         CampaignResponse campaign => campaign.Header,

@@ -51,6 +51,8 @@ internal sealed class ProposalRecorder(Func<MvccRoot> keys, ChangeAuthors author
                 return (Requested(request), put.Header.Revision);
             case DeleteRangeResponseEncoder delete:
                 return delete.Deleted > 0 ? (Requested(request), delete.Header.Revision) : ([], 0);
+            case TxnResponseEncoder encoded:
+                return Applied(request, encoded.Outline, before);
             case TxnResponse txn:
                 var changes = Executed(request.Txn, txn).ToList();
                 return (changes, changes.Count > 0 ? txn.Header.Revision : 0);

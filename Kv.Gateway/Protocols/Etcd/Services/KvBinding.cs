@@ -45,7 +45,7 @@ public static class KvBinding
             reply.WriteTo(context.GetBufferWriter());
             context.Complete();
         },
-        static _ => throw new InvalidOperationException("These responses are written here, never read."));
+        NeverRead<T>);
 
     /// <summary>Adds the service's methods to a server.</summary>
     /// <param name="binder">The server.</param>
@@ -57,11 +57,11 @@ public static class KvBinding
         binder.AddMethod(RangeStreamMethod, service.RangeStream);
         binder.AddMethod(PutMethod, service.Put);
         binder.AddMethod(DeleteRangeMethod, service.DeleteRange);
-        binder.AddMethod(TxnMethod(maxTxnParts), service.Txn);
+        binder.AddMethod(TxnMethod(maxTxnParts), service.EncodedTxnAsync);
         binder.AddMethod(CompactMethod, service.Compact);
     }
 
-    private static Method<TxnRequest, TxnResponse> TxnMethod(int maxParts)
+    private static Method<TxnRequest, TxnResponseEncoder> TxnMethod(int maxParts)
     {
         var requests = MessageMarshaller.Of(TxnRequest.Parser, txn =>
         {
@@ -70,8 +70,26 @@ public static class KvBinding
                 throw ErrorMap.Exception(KvError.TooManyOps);
             }
         });
-        return new Method<TxnRequest, TxnResponse>(MethodType.Unary, ServiceName, "Txn", requests, MessageMarshaller.Of(TxnResponse.Parser));
+        var responses = Marshallers.Create<TxnResponseEncoder>(Write, NeverRead<TxnResponseEncoder>);
+        return new Method<TxnRequest, TxnResponseEncoder>(MethodType.Unary, ServiceName, "Txn", requests, responses);
     }
+
+    private static void Write(TxnResponseEncoder response, SerializationContext context)
+    {
+        var bytes = response.Size();
+        if (LongMessage.IsNeeded(bytes, context, out var serializer))
+        {
+            var template = response.ToTemplate();
+            serializer.Defer(new LongMessage(bytes, template.Keys, template.WritePart, template.MemoryBytes + response.CountOwnBytes()));
+            return;
+        }
+
+        context.SetPayloadLength((int)bytes);
+        response.WriteTo(context.GetBufferWriter());
+        context.Complete();
+    }
+
+    private static T NeverRead<T>(DeserializationContext _) => throw new InvalidOperationException("These responses are written here, never read.");
 
     private static Method<TRequest, TResponse> Unary<TRequest, TResponse>(string name, MessageParser<TRequest> request, MessageParser<TResponse> response)
         where TRequest : class, IMessage<TRequest>
@@ -98,5 +116,9 @@ public static class KvBinding
 
         /// <summary>Forgets history below a revision.</summary>
         public abstract Task<CompactionResponse> Compact(CompactionRequest request, ServerCallContext context);
+
+        /// <summary>Like <see cref="Txn"/>, for a response that is encoded while the client reads it.</summary>
+        internal virtual async Task<TxnResponseEncoder> EncodedTxnAsync(TxnRequest request, ServerCallContext context) =>
+            new(await Txn(request, context).ConfigureAwait(false));
     }
 }

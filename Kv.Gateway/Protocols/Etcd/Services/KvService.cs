@@ -107,25 +107,33 @@ public sealed partial class KvService(KvNode node, RequestAuthorizer authorizer,
     }
 
     /// <inheritdoc/>
-    public override Task<TxnResponse> Txn(TxnRequest request, ServerCallContext context)
+    public override Task<TxnResponse> Txn(TxnRequest request, ServerCallContext context) => TxnAsync<TxnResponse>(request, context);
+
+    /// <inheritdoc/>
+    internal override Task<TxnResponseEncoder> EncodedTxnAsync(TxnRequest request, ServerCallContext context) => TxnAsync<TxnResponseEncoder>(request, context);
+
+    /// <typeparam name="TResponse">The complete message, or its encoder.</typeparam>
+    private Task<TResponse> TxnAsync<TResponse>(TxnRequest request, ServerCallContext context)
+        where TResponse : class
     {
         var error = RequestValidation.CheckTxn(request, node.Settings.MaxTxnOps);
         if (error != KvError.None)
         {
-            return GrpcResults.Failed<TxnResponse>(error);
+            return GrpcResults.Failed<TResponse>(error);
         }
 
         var started = Stopwatch.GetTimestamp();
         return RequestValidation.IsReadOnly(request)
-            ? _readTxns.RecordAsync(started, ReadOnly(request, context))
-            : _writeTxns.RecordAsync(started, authorizer.ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = request }, context));
+            ? _readTxns.RecordAsync(started, ReadOnly<TResponse>(request, context))
+            : _writeTxns.RecordAsync(started, authorizer.ProposeAsync<TResponse>(new InternalRaftRequest { Txn = request }, context));
     }
 
     /// <inheritdoc/>
     public override Task<CompactionResponse> Compact(CompactionRequest request, ServerCallContext context) =>
         authorizer.ProposeAsync<CompactionResponse>(new InternalRaftRequest { Compaction = request }, context);
 
-    private async Task<TxnResponse> ReadOnly(TxnRequest request, ServerCallContext context)
+    private async Task<TResponse> ReadOnly<TResponse>(TxnRequest request, ServerCallContext context)
+        where TResponse : class
     {
         var root = (await authorizer.FindRootAsync(context, linearizable: !RequestValidation.IsSerializable(request)).ConfigureAwait(false)).OrThrow();
         authorizer.FindAccess(context, root.Auth, out var access).ThrowIfError();
@@ -135,12 +143,13 @@ public sealed partial class KvService(KvNode node, RequestAuthorizer authorizer,
         }
 
         using var turn = root.Tenants.IsEmpty ? null : await TakeTurnAsync(root, RequestSize.Of(root.Kv, request), context).ConfigureAwait(false);
-        var read = KvApplier.ReadTxn(root.Kv, request);
-        turn?.EndRead(keys: 0, read.Value?.CalculateSize() ?? 0);
+        var isEncoded = typeof(TResponse) == typeof(TxnResponseEncoder);
+        var read = KvApplier.ReadTxnEncoded(root.Kv, request, isEncoded ? TxnEvaluator.SmallResponseBytes : long.MaxValue);
+        turn?.EndRead(keys: 0, read.Value?.Size() ?? 0);
         var response = read.OrThrow();
-        AppliedOperationMetrics.AddRead(node.Metrics, request, response);
-        node.Status.Stamp(response.Header);
-        return response;
+        AppliedOperationMetrics.AddRead(node.Metrics, request, response.Outline);
+        node.Status.Stamp(response.Outline.Header);
+        return (TResponse)(object)(isEncoded ? response : response.Outline);
     }
 
     private async Task<RangeResponseEncoder> ReadLater(ValueTask<Outcome<StoreRoot>> found, RangeRequest request, ServerCallContext context)

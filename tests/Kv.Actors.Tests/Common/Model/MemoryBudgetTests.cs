@@ -9,8 +9,8 @@ public sealed class MemoryBudgetTests
     public void A_heap_of_4_GiB_has_the_largest_buffers()
     {
         var budget = new MemoryBudget(4L << 30);
-        long[] bytes = [budget.ValueBytes, budget.LogBytes, budget.BacklogBytes, budget.TxnAnswerBytes, budget.ClientQueueBytes, budget.LongWatchKeyBytes];
-        Assert.Equal([128, 64, 256, 256, 1, 64], bytes.Select(static size => size >> 20));
+        long[] bytes = [budget.ValueBytes, budget.LogBytes, budget.BacklogBytes, budget.ClientQueueBytes, budget.LongWatchKeyBytes];
+        Assert.Equal([128, 64, 256, 1, 64], bytes.Select(static size => size >> 20));
     }
 
     [Fact]

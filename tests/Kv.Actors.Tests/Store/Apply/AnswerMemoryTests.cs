@@ -1,3 +1,4 @@
+using System.Buffers;
 using Google.Protobuf;
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
@@ -85,6 +86,21 @@ public sealed class AnswerMemoryTests
             (3, 1, 2),
             (response.Responses[0].ResponseRange.Kvs.Count, response.Responses[1].ResponsePut.PrevKv.Version,
                 response.Responses[2].ResponseDeleteRange.PrevKvs.Count));
+    }
+
+    [Fact]
+    public void The_response_of_a_large_transaction_is_read_as_the_client_consumes_it()
+    {
+        var txn = new TxnRequest { Success = { Enumerable.Repeat(Txn.Success[0], 1000), Txn.Success.Skip(1) } };
+        var response = Assert.IsType<TxnResponseEncoder>(_machine.Apply(new InternalRaftRequest { Txn = txn }, encodesTxn: true).Response);
+        var template = response.ToTemplate();
+        var inline = _file.Reads;
+        Assert.InRange(inline, 0, 110);
+        Assert.Equal((3003, 3), (inline + template.Keys, response.CountOwnBytes()));
+
+        var from = 0;
+        template.WritePart(new ArrayBufferWriter<byte>(), ref from, enough: 1);
+        Assert.Equal(inline + 1, _file.Reads);
     }
 
     private sealed class CountingFile : ValueFile

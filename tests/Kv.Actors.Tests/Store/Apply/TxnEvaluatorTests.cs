@@ -157,20 +157,16 @@ public sealed class TxnEvaluatorTests
         Assert.Equal(5000, Run([.. parts, all, all, all, all]).Value!.Responses.Sum(static one => one.ResponseRange.Kvs.Count));
     }
 
-    /// <summary>The writes are applied: the response turns out too large while it is built. etcd does the same, with a higher limit.</summary>
+    /// <summary>Regression: above a share of the heap the caller got an error, although the writes were applied.</summary>
     [Fact]
-    public void A_response_that_would_exhaust_memory_is_not_built()
+    public void An_applied_transaction_gets_its_response_however_large_it_is()
     {
         const int Bytes = 1_000_000;
         _applier.Apply(new PutRequest { Key = B("big"), Value = ByteString.CopyFrom(new byte[Bytes]) });
-        var gets = new TxnRequest { Success = { Enumerable.Repeat(Get("big"), 100) } };
-        var most = (int)(Limits.MaxTxnAnswerBytes / Bytes / 100);
-        Assert.Equal(most, Run([.. Enumerable.Repeat(new RequestOp { RequestTxn = gets }, most)]).Value!.Responses.Count);
-        Assert.Equal(KvError.AnswerTooLarge, Run([Put("w"), .. Enumerable.Repeat(new RequestOp { RequestTxn = gets }, most + 1)]).Error);
-        Assert.NotNull(_applier.Store.Publish().Get("w"u8));
         var delete = new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = B("big"), PrevKv = true } };
-        Assert.Equal(KvError.AnswerTooLarge, Run([.. Enumerable.Repeat(Get("big"), (int)(Limits.MaxTxnAnswerBytes / Bytes)), delete]).Error);
-        Assert.Null(_applier.Store.Publish().Get("big"u8));
+        var responses = Run([.. Enumerable.Repeat(Get("big"), 300), delete]).Value!.Responses;
+        Assert.All(responses.SkipLast(1), static one => Assert.Equal(Bytes, one.ResponseRange.Kvs[0].Value.Length));
+        Assert.Equal(Bytes, responses[^1].ResponseDeleteRange.PrevKvs[0].Value.Length);
     }
 
     /// <summary>Different lengths prove that values are unequal, but not which is greater.</summary>
