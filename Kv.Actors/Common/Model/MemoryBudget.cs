@@ -34,9 +34,6 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>One list in JSON, which is held whole.</summary>
     public long JsonResponseBytes => HeapBytes / 12;
 
-    /// <summary>One message of a JSON stream, which exists four times while it is converted and sent.</summary>
-    public long JsonMessageBytes => HeapBytes / 48;
-
     /// <summary>This member's proposals that are not applied yet. The log's buffers and a checkpoint each copy those of all members.</summary>
     public long WaitingWriteBytes => HeapBytes / 32;
 

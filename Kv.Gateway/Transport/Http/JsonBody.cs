@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Kv.Gateway.Http2;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Http;
 
@@ -53,9 +54,9 @@ internal static class JsonBody
             memory?.Hold(-held);
         }
 
-        if (!HttpProtocol.IsHttp2(http.Request.Protocol))
+        if (http.Features.Get<IHttpResponseBodyFeature>() is not Http2PipelineRequest)
         {
-            memory?.Take(body.Length);                         // an HTTP/2 connection counts its sent bytes itself
+            memory?.Take(body.Length);                         // the built-in HTTP/2 server counts its sent bytes itself
         }
     }
 }

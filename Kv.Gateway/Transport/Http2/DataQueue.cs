@@ -19,6 +19,9 @@ internal sealed class DataQueue
     /// <summary>Number of queued bytes, including those not encoded yet.</summary>
     public int Length => _encoded + (_rest?.Length ?? 0);
 
+    /// <summary>Number of queued bytes that are already encoded.</summary>
+    public int EncodedBytes => _encoded;
+
     /// <summary>Memory that the queue holds, in bytes.</summary>
     public long HeldBytes => _encoded + (_rest?.HeldBytes ?? 0);
 

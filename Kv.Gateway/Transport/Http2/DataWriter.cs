@@ -32,6 +32,9 @@ internal sealed class DataWriter : IBufferWriter<byte>
     /// <summary>The bytes, if <see cref="IsShort"/>.</summary>
     public ReadOnlySpan<byte> Short => _short.AsSpan(0, _written);
 
+    /// <summary>The data that is not encoded yet; null if there is none.</summary>
+    public IDeferredData? Deferred => _rest;
+
     /// <summary>The start of the data, so that a prefix can be filled in at the end.</summary>
     public Span<byte> First => _full.Count > 0 ? _full[0].Array : _current;
 
@@ -92,6 +95,7 @@ internal sealed class DataWriter : IBufferWriter<byte>
         (_current, _written, _before, _rest) = (_short, 0, 0, null);
     }
 
+    /// <summary>Copies the written bytes, without <see cref="Deferred"/>.</summary>
     public void CopyTo(IBufferWriter<byte> output)
     {
         foreach (var (array, length) in _full)
@@ -100,10 +104,6 @@ internal sealed class DataWriter : IBufferWriter<byte>
         }
 
         output.Write(_current.AsSpan(0, _written));
-        while (_rest is { Length: > 0 } rest)
-        {
-            rest.WriteNext(output, ArrayBytes);
-        }
     }
 
     /// <summary>Drops the bytes.</summary>

@@ -1,9 +1,6 @@
 using System.Buffers;
-using System.Text.Json;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
-using Kv.Actors.Model;
-using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
 using Microsoft.AspNetCore.Http.Features;
@@ -14,7 +11,7 @@ namespace Kv.Gateway.Json;
 /// <remarks>
 /// <code>
 ///  client ──JSON──► JsonRequestReader ────────────────────► service
-///  client ◄──JSON── JsonMessageWriter ◄── JsonTransport ◄── service        the service waits while the client does not read
+///  client ◄──JSON── JsonResponse ◄─────── JsonTransport ◄── service        the service waits while the client does not read
 /// </code>
 /// </remarks>
 /// <param name="method">The method that it calls.</param>
@@ -28,62 +25,26 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     /// <summary>Prefix of headers that are passed on as gRPC metadata; it is removed.</summary>
     private const string MetadataPrefix = "Grpc-Metadata-";
 
-    /// <summary>
-    /// JSON size above which a unary response is sent in parts, to save memory. Stream messages are sent whole, because clients parse them one by one.
-    /// </summary>
-    private static readonly long _partBytes = 4 * MemoryBudget.OfProcess.ClientQueueBytes;
-
-    /// <summary>Extra bytes in the initial buffer for the JSON overhead of a small message.</summary>
-    private const int RoomForNames = 512;
-
     private readonly ClientMemory _memory = http.Features.GetRequiredFeature<ClientMemory>();
-    private readonly Utf8JsonWriter _json = new(Stream.Null, JsonBody.Format);
-
-    private bool IsStream => method.IsServerStreaming;
+    private readonly JsonResponse _response = new(http, method);
 
     /// <summary>Whether a header is binary gRPC metadata.</summary>
     public static bool IsBinaryMetadata(string header) =>
         header.StartsWith(MetadataPrefix, StringComparison.OrdinalIgnoreCase) && header.EndsWith("-bin", StringComparison.OrdinalIgnoreCase);
-
-    /// <summary>Sends an error as the response.</summary>
-    public static async Task RefuseAsync(HttpContext http, Status status, bool isStream)
-    {
-        var response = http.Response;
-        if (!response.HasStarted)
-        {
-            response.StatusCode = JsonError.HttpStatus(status.StatusCode);
-            response.ContentType = "application/json";
-            if (status.StatusCode == StatusCode.Unauthenticated)
-            {
-                response.Headers.WWWAuthenticate = status.Detail;
-            }
-        }
-
-        if (!HttpMethods.IsHead(http.Request.Method))
-        {
-            var body = new ArrayBufferWriter<byte>();
-            JsonError.Write(body, status, isStream);
-            body.Write(isStream ? "\n"u8 : []);
-            await JsonBody.SendAsync(response, body, isOnly: true, http.RequestAborted).ConfigureAwait(false);
-        }
-    }
 
     /// <summary>Makes the call.</summary>
     /// <param name="server">The server that has the method.</param>
     public async Task RunAsync(GrpcServer server)
     {
         using var requests = new JsonRequestReader(http.Request.BodyReader, method.InputType, method.IsClientStreaming, limits, _memory);
-        using var transport = new JsonTransport(http, Headers(), _memory);
+        var transport = new JsonTransport(http, Headers(), _memory);
         using var returned = new CancellationTokenSource();
         var call = Begin(server, transport);
         var reading = call is null ? Task.CompletedTask : ReadAsync(requests, call, returned.Token);
         try
         {
             await AnswerAsync(transport).ConfigureAwait(false);
-            if (transport.Status is { StatusCode: not StatusCode.OK } failed)
-            {
-                await RefuseAsync(http, failed, IsStream).ConfigureAwait(false);
-            }
+            await _response.EndAsync(transport.Status).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {
@@ -91,16 +52,15 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
         }
         finally
         {
-            transport.Close();
             if (!transport.Ended.IsCompleted)
             {
                 call?.Abort();                                 // tells the service that the client has disconnected
             }
 
+            transport.Close();
             await transport.Ended.ConfigureAwait(false);
             await returned.CancelAsync().ConfigureAwait(false);
             await reading.ConfigureAwait(false);
-            await _json.DisposeAsync().ConfigureAwait(false);
         }
     }
 
@@ -185,80 +145,17 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     /// <summary>Writes the service's messages until there are no more.</summary>
     private async Task AnswerAsync(JsonTransport transport)
     {
-        var answer = transport.Answer;
-        while (true)
+        while (await transport.WaitForMessageAsync().ConfigureAwait(false))
         {
-            var read = await answer.ReadAsync(http.RequestAborted).ConfigureAwait(false);
-            var rest = read.Buffer;
-            while (TryTakeMessage(ref rest, out var message))
+            try
             {
-                await WriteAsync(message).ConfigureAwait(false);
+                await _response.SendAsync(transport.NextMessage).ConfigureAwait(false);
+                transport.RemoveMessage();
             }
-
-            transport.Sent(read.Buffer.Length - rest.Length);
-            answer.AdvanceTo(rest.Start, rest.End);
-            if (read.IsCompleted)
+            catch (IOException unreadable) when (method.IsServerStreaming && !_response.IsWithinMessage)
             {
-                return;
+                transport.RemoveMessage(unreadable);           // the service chooses the status for a value that cannot be read
             }
         }
-    }
-
-    private static bool TryTakeMessage(ref ReadOnlySequence<byte> data, out ReadOnlySequence<byte> message)
-    {
-        message = default;
-        if (!MessagePrefix.TryRead(data, out var prefix) || data.Length - MessagePrefix.Bytes < prefix.Length)
-        {
-            return false;
-        }
-
-        message = data.Slice(MessagePrefix.Bytes, prefix.Length);
-        data = data.Slice(message.End);
-        return true;
-    }
-
-    private async Task WriteAsync(ReadOnlySequence<byte> message)
-    {
-        if (!http.Response.HasStarted)
-        {
-            http.Response.ContentType = "application/json";
-            http.Response.Headers[$"{MetadataPrefix}Content-Type"] = "application/grpc";
-        }
-
-        var document = new ArrayBufferWriter<byte>((int)Math.Min(_partBytes, message.Length * 3 / 2) + RoomForNames);
-        _json.Reset(document);
-        if (IsStream)
-        {
-            _json.WriteStartObject();
-            _json.WritePropertyName("result");
-        }
-
-        var isInParts = false;
-        var fields = new JsonMessageWriter(_json, message, method.OutputType);
-        while (fields.WriteNext())
-        {
-            if (!IsStream && document.WrittenCount + _json.BytesPending > _partBytes)
-            {
-                isInParts = true;
-                await SendAsync(document, isOnly: false).ConfigureAwait(false);
-            }
-        }
-
-        if (IsStream)
-        {
-            _json.WriteEndObject();
-            await _json.FlushAsync(http.RequestAborted).ConfigureAwait(false);
-            document.Write("\n"u8);
-        }
-
-        await SendAsync(document, isOnly: !IsStream && !isInParts).ConfigureAwait(false);
-        _json.Reset(Stream.Null);                              // an idle stream must not keep its last message
-    }
-
-    private async Task SendAsync(ArrayBufferWriter<byte> document, bool isOnly)
-    {
-        await _json.FlushAsync(http.RequestAborted).ConfigureAwait(false);
-        await JsonBody.SendCountedAsync(http, document.WrittenMemory, isOnly).ConfigureAwait(false);
-        document.ResetWrittenCount();
     }
 }

@@ -126,5 +126,6 @@ internal sealed class JsonGateway
     private static bool IsOver(string timeout) =>
         int.Parse(timeout.AsSpan(..^1), CultureInfo.InvariantCulture) < timeout[^1] switch { 'n' => 1_000_000, 'u' => 1_000, _ => 1 };
 
-    private static Task RefuseAsync(HttpContext http, StatusCode code, string text) => JsonCall.RefuseAsync(http, new Status(code, text), isStream: false);
+    private static Task RefuseAsync(HttpContext http, StatusCode code, string text) =>
+        JsonResponse.RefuseAsync(http, new Status(code, text), isStream: false);
 }

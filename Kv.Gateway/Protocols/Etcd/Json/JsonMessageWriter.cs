@@ -2,12 +2,13 @@ using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
+using Kv.Gateway.Http2;
 
 namespace Kv.Gateway.Json;
 
 /// <summary>
 /// Converts a protobuf message to JSON field by field, directly from its bytes, so that the caller can send the beginning before
-/// the end is converted.
+/// the end is encoded.
 /// </summary>
 /// <remarks>
 /// Names are those of the .proto file, zero values are omitted, 64-bit numbers are strings, enums are names, and bytes are base64. The elements of a list
@@ -19,24 +20,38 @@ internal sealed class JsonMessageWriter
 
     private readonly Utf8JsonWriter _json;
     private readonly Stack<Level> _levels = [];
-    private ReadOnlySequence<byte> _rest;
+    private readonly DataQueue _message;
+    private readonly ArrayBufferWriter<byte> _piece;
+    private int _read;                                         // bytes of the piece
+    private FieldDescriptor? _text;                            // the string or bytes field that is partly written; null if it is unknown and skipped
+    private long _textBytes;                                   // the rest of that field
 
     /// <summary>Begins the message's object.</summary>
     /// <param name="json">The writer, at a position where a value is allowed.</param>
-    /// <param name="message">The message's bytes, valid until the last field is written.</param>
-    public JsonMessageWriter(Utf8JsonWriter json, in ReadOnlySequence<byte> message, MessageDescriptor type)
+    /// <param name="message">The message's bytes, which are taken as they are needed.</param>
+    /// <param name="pieceBytes">The most that is taken, and converted, at a time.</param>
+    public JsonMessageWriter(Utf8JsonWriter json, DataQueue message, MessageDescriptor type, int pieceBytes = 8 * 1024)
     {
-        (_json, _rest) = (json, message);
+        (_json, _message) = (json, message);
+        _piece = new ArrayBufferWriter<byte>(Math.Clamp(message.Length, 1, pieceBytes));
         Open(type, message.Length);
     }
 
-    /// <summary>Writes the next field or ends an object.</summary>
+    private long Left => _message.Length + (_piece.WrittenCount - _read);
+
+    /// <summary>Writes the next field or a piece of it, or ends an object.</summary>
     /// <returns>False when the whole message is written.</returns>
     /// <exception cref="InvalidDataException">The bytes are not a message of that type.</exception>
     public bool WriteNext()
     {
+        if (_textBytes > 0)
+        {
+            ContinueText();
+            return true;
+        }
+
         var level = _levels.Peek();
-        if (_rest.Length <= level.Left)
+        if (Left <= level.Left)
         {
             EndList(level);
             _json.WriteEndObject();
@@ -55,7 +70,7 @@ internal sealed class JsonMessageWriter
         if (field is null)
         {
             var skipped = ReadVarint();
-            Take(wire == LengthWire ? (long)skipped : 0);
+            BeginText(field: null, wire == LengthWire ? (long)skipped : 0);
             return true;
         }
 
@@ -85,7 +100,7 @@ internal sealed class JsonMessageWriter
     private void Open(MessageDescriptor type, long bytes)
     {
         _json.WriteStartObject();
-        _levels.Push(new Level(type, _rest.Length - bytes));
+        _levels.Push(new Level(type, Left - bytes));
     }
 
     private void EndList(Level level)
@@ -102,7 +117,7 @@ internal sealed class JsonMessageWriter
     {
         if (field.FieldType is not (FieldType.Message or FieldType.Bytes or FieldType.String))
         {
-            for (var end = _rest.Length - bytes; _rest.Length > end;)
+            for (var end = Left - bytes; Left > end;)
             {
                 WriteNumber(field, ReadVarint());
             }
@@ -117,24 +132,31 @@ internal sealed class JsonMessageWriter
             return;
         }
 
-        var value = Take(bytes);
-        if (value.IsEmpty && !field.IsRepeated && !field.HasPresence)
+        if (bytes != 0 || field.IsRepeated || field.HasPresence)
         {
-            return;
+            WriteName(field);
+            BeginText(field, bytes);
+        }
+    }
+
+    private void BeginText(FieldDescriptor? field, long bytes)
+    {
+        if (bytes < 0 || bytes > Left)
+        {
+            throw new InvalidDataException($"A field of {bytes} bytes does not fit into the message.");
         }
 
-        WriteName(field);
-        if (value.IsSingleSegment)
-        {
-            WriteText(field, value.FirstSpan, isWhole: true, isLast: true);
-            return;
-        }
+        (_text, _textBytes) = (field, bytes);
+        ContinueText(isFirst: true);
+    }
 
-        while (!value.IsEmpty)
+    private void ContinueText(bool isFirst = false)
+    {
+        var piece = Take(_textBytes);
+        _textBytes -= piece.Length;
+        if (_text is not null)
         {
-            var piece = value.FirstSpan;
-            value = value.Slice(piece.Length);
-            WriteText(field, piece, isWhole: false, isLast: value.IsEmpty);
+            WriteText(_text, piece, isWhole: isFirst && _textBytes == 0, isLast: _textBytes == 0);
         }
     }
 
@@ -201,35 +223,37 @@ internal sealed class JsonMessageWriter
         }
     }
 
-    private ReadOnlySequence<byte> Take(long bytes)
+    /// <summary>Takes the next bytes, up to the end of the piece.</summary>
+    private ReadOnlySpan<byte> Take(long most)
     {
-        if (bytes < 0 || bytes > _rest.Length)
+        if (_read == _piece.WrittenCount)
         {
-            throw new InvalidDataException($"A field of {bytes} bytes does not fit into the message.");
+            _read = 0;
+            _piece.ResetWrittenCount();
+            _message.MoveTo(_piece, Math.Min(_message.Length, _piece.Capacity));
         }
 
-        var taken = _rest.Slice(0, bytes);
-        _rest = _rest.Slice(bytes);
+        var taken = _piece.WrittenSpan.Slice(_read, (int)Math.Min(most, _piece.WrittenCount - _read));
+        _read += taken.Length;
         return taken;
     }
 
     private ulong ReadVarint()
     {
-        var reader = new SequenceReader<byte>(_rest);
         var (value, shift) = (0UL, 0);
         byte next;
         do
         {
-            if (shift > 63 || !reader.TryRead(out next))
+            if (shift > 63 || Left == 0)
             {
                 throw new InvalidDataException("A number in the message does not end.");
             }
 
+            next = Take(1)[0];
             value |= (ulong)(next & 0x7f) << shift;
             shift += 7;
         }
         while (next >= 0x80);
-        _rest = _rest.Slice(reader.Position);
         return value;
     }
 

@@ -1,28 +1,28 @@
-using System.IO.Pipelines;
+using System.Threading.Channels;
 using Grpc.Core;
-using Kv.Actors.Model;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
 
 namespace Kv.Gateway.Json;
 
-/// <summary>Connects a gRPC call to its JSON API request, and buffers the call's messages until they are converted.</summary>
-/// <param name="memory">Accounts for the messages, which are buffered whole. A large one is refused while memory is short.</param>
+/// <summary>Connects a gRPC call to its JSON API request, and queues the call's messages until they are converted.</summary>
+/// <param name="memory">Accounts for the queued messages. A long one is encoded only while it is converted.</param>
 internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers, ClientMemory memory)
-    : HttpCallClient(http, headers), ICallTransport, IDisposable
+    : HttpCallClient(http, headers), ICallTransport
 {
-    private static readonly PipeOptions _pipeOptions = new(new PooledArraysMemoryPool());
+    /// <summary>The queued bytes above which the service waits for its message to be sent.</summary>
+    private const int QueueBytes = 16 * 1024;
 
     private readonly HttpContext _http = http;
     private readonly IHeaderDictionary _headers = headers;
-    private readonly Pipe _answer = new(_pipeOptions);
+    private readonly Channel<Queued> _messages = Channel.CreateUnbounded<Queued>();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isOver;
-    private long _held;                                        // bytes of the response currently accounted for
+    private long _queuedBytes;
 
-    /// <summary>The service's messages with their prefixes. They end when the service has returned.</summary>
-    public PipeReader Answer => _answer.Reader;
+    /// <summary>The oldest message, once <see cref="WaitForMessageAsync"/> has returned true.</summary>
+    public LongMessage NextMessage => _messages.Reader.TryPeek(out var next) ? next.Message : throw new InvalidOperationException("No message is queued.");
 
     /// <summary>Ends when the service has returned.</summary>
     public Task Ended => _ended.Task;
@@ -66,26 +66,24 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
     /// <inheritdoc/>
     public Task SendMessage(DataWriter message, bool isFollowed)
     {
-        if (message.Length > MemoryBudget.OfProcess.JsonMessageBytes || (!memory.HasRoomFor(message.Length) && memory.IsVeryShort))
+        var taken = LongMessage.Take(message);
+        var mustWait = Interlocked.Add(ref _queuedBytes, taken.Length) > QueueBytes;
+        var sent = mustWait ? new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) : null;
+        memory.Hold(taken.HeldBytes);
+        if (_isOver || !_messages.Writer.TryWrite(new Queued(taken, sent)))
         {
-            var text = $"kvactors: the member has no memory for a JSON message of {message.Length} bytes: watch with fragment, or use gRPC";
-            return Task.FromException(new RpcException(new Status(StatusCode.ResourceExhausted, text)));
+            Release(taken);
+            return Task.FromCanceled(new CancellationToken(canceled: true));
         }
 
-        return Write(message, isFollowed);
+        return sent?.Task ?? Task.CompletedTask;
     }
 
     /// <inheritdoc/>
-    public bool SendOnlyMessage(DataWriter message, Metadata? trailers)
+    public void SendOnlyMessage(DataWriter message, Metadata? trailers)
     {
-        if (message.Length > MemoryBudget.OfProcess.JsonResponseBytes || !memory.HasRoomFor(message.Length))
-        {
-            return false;
-        }
-
-        _ = Write(message, isFollowed: false);
+        _ = SendMessage(message, isFollowed: false);
         SendStatus(Status.DefaultSuccess, trailers);
-        return true;
     }
 
     /// <inheritdoc/>
@@ -102,37 +100,49 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
     public void Release()
     {
         _ended.TrySetResult();
-        _answer.Writer.Complete();
+        _messages.Writer.TryComplete();
     }
 
-    /// <summary>Stops reading messages, so the service need not write any more.</summary>
-    public void Close()
+    /// <summary>Waits for the service's next message; false when the service has returned and none is left.</summary>
+    public ValueTask<bool> WaitForMessageAsync() => _messages.Reader.WaitToReadAsync(_http.RequestAborted);
+
+    /// <summary>Removes the oldest message, and resumes the service if it waits for that.</summary>
+    /// <param name="failure">Why a long message could not be encoded; null if it was sent.</param>
+    public void RemoveMessage(Exception? failure = null)
     {
-        _isOver = true;
-        _answer.Reader.Complete();
-    }
-
-    /// <summary>Releases the memory of messages that were converted and sent.</summary>
-    public void Sent(long bytes) => Count(-bytes);
-
-    /// <inheritdoc/>
-    public void Dispose() => Count(-Volatile.Read(ref _held));
-
-    private void Count(long bytes)
-    {
-        Interlocked.Add(ref _held, bytes);
-        memory.Hold(bytes);
-    }
-
-    private Task Write(DataWriter message, bool isFollowed)
-    {
-        if (_isOver || _http.RequestAborted.IsCancellationRequested)
+        if (!_messages.Reader.TryRead(out var queued))
         {
-            return Task.FromCanceled(new CancellationToken(canceled: true));
+            throw new InvalidOperationException("No message is queued.");
         }
 
-        Count(message.Length);
-        message.CopyTo(_answer.Writer);
-        return isFollowed ? Task.CompletedTask : _answer.Writer.FlushAsync(_http.RequestAborted).AsTask();
+        Release(queued.Message);
+        if (failure is null)
+        {
+            queued.Sent?.SetResult();
+        }
+        else
+        {
+            queued.Sent?.SetException(failure);
+        }
     }
+
+    /// <summary>Drops the queued messages, and cancels the service's writes.</summary>
+    public void Close()
+    {
+        _messages.Writer.TryComplete();
+        while (_messages.Reader.TryRead(out var queued))
+        {
+            Release(queued.Message);
+            queued.Sent?.SetCanceled();
+        }
+    }
+
+    private void Release(LongMessage message)
+    {
+        Interlocked.Add(ref _queuedBytes, -message.Length);
+        memory.Hold(-message.HeldBytes);
+    }
+
+    /// <param name="Sent">Null if the service does not wait for the message.</param>
+    private sealed record Queued(LongMessage Message, TaskCompletionSource? Sent);
 }

@@ -35,7 +35,7 @@ internal static class WebSocketCall
         var (requests, answers) = (new Pipe(), new Pipe());
         using var left = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var receiving = ReceiveAsync(socket, requests.Writer, left);
-        var running = AnswerAsync(Request(http, headers, requests.Reader, answers.Writer, left.Token), answers.Writer, answer);
+        var running = AnswerAsync(Request(http, headers, requests.Reader, answers.Writer, left.Token), answers.Writer, answer, socket);
 
         // A truncated message breaks the connection, so a message in flight gets time to finish when the client closes.
         using var sending = new CancellationTokenSource();
@@ -78,12 +78,17 @@ internal static class WebSocketCall
         return request;
     }
 
-    private static async Task AnswerAsync(HttpContext request, PipeWriter answers, RequestDelegate answer)
+    private static async Task AnswerAsync(HttpContext request, PipeWriter answers, RequestDelegate answer, WebSocket socket)
     {
         try
         {
             await answer(request).ConfigureAwait(false);
             await request.Response.CompleteAsync().ConfigureAwait(false);
+        }
+        catch (IOException)
+        {
+            socket.Abort();                                    // a partly sent message must not look complete
+            throw;
         }
         finally
         {

@@ -162,14 +162,12 @@ internal abstract partial class GrpcCall : ServerCallContext
     /// <summary>Sends the response of a unary call.</summary>
     protected void Answer(DataWriter message)
     {
-        if (Interlocked.Exchange(ref _isAnswered, true) || Transport.SendOnlyMessage(message, _trailers))
+        if (!Interlocked.Exchange(ref _isAnswered, true))
         {
-            Finish(StatusCode.OK);
-            return;
+            Transport.SendOnlyMessage(message, _trailers);
         }
 
-        Transport.SendStatus(_method.Behind, _trailers);
-        Finish(_method.Behind.StatusCode);
+        Finish(StatusCode.OK);
     }
 
     /// <summary>Ends the call with a status, unless a status was already sent.</summary>

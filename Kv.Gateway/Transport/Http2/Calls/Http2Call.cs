@@ -114,11 +114,8 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     }
 
     /// <inheritdoc/>
-    public bool SendOnlyMessage(DataWriter message, Metadata? trailers)
-    {
+    public void SendOnlyMessage(DataWriter message, Metadata? trailers) =>
         Output.SendAll(this, Interlocked.Exchange(ref _hasBegun, true) ? [] : GrpcHeaders.Begin, message, GrpcHeaders.EndWith(Status.DefaultSuccess, trailers));
-        return true;                                           // a long message is encoded while the client reads it
-    }
 
     /// <inheritdoc/>
     public void SendStatus(Status status, Metadata? trailers) =>

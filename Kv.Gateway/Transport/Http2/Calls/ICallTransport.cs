@@ -44,8 +44,7 @@ internal interface ICallTransport : ICallClient
     Task SendMessage(DataWriter message, bool isFollowed);
 
     /// <summary>Sends a unary response and the status OK.</summary>
-    /// <returns>False when there is not enough memory for the message; nothing was sent.</returns>
-    bool SendOnlyMessage(DataWriter message, Metadata? trailers);
+    void SendOnlyMessage(DataWriter message, Metadata? trailers);
 
     /// <summary>Ends the response.</summary>
     void SendStatus(Status status, Metadata? trailers);

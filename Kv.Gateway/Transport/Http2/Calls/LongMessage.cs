@@ -38,6 +38,38 @@ internal sealed class LongMessage(long bytes, int items, LongMessage.PartWriter 
         return bytes > LongBytes && serializer is not null;
     }
 
+    /// <summary>Takes the message out of a writer, without its prefix. Bytes that are already encoded are copied.</summary>
+    public static LongMessage Take(DataWriter data)
+    {
+        var message = (LongMessage?)data.Deferred ?? CopyOf(data);
+        data.Clear();
+        return message;
+    }
+
+    /// <summary>Returns a queue of the remaining bytes. Reading it does not advance this message.</summary>
+    public DataQueue Read()
+    {
+        var queue = new DataQueue();
+        queue.Add((LongMessage)MemberwiseClone());
+        return queue;
+    }
+
     /// <inheritdoc/>
     public void WriteNext(IBufferWriter<byte> output, int enough) => Length -= write(output, ref _next, enough);
+
+    private static LongMessage CopyOf(DataWriter data)
+    {
+        var copy = new ArrayBufferWriter<byte>(data.Length);
+        data.CopyTo(copy);
+        var payload = copy.WrittenMemory[MessagePrefix.Bytes..];
+        return new LongMessage(payload.Length, items: 0, WritePart, own: data.Length);
+
+        int WritePart(IBufferWriter<byte> output, ref int from, int enough)
+        {
+            var count = Math.Min(enough, payload.Length - from);
+            output.Write(payload.Span.Slice(from, count));
+            from += count;
+            return count;
+        }
+    }
 }

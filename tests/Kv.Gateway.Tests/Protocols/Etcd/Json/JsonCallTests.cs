@@ -49,12 +49,12 @@ public sealed class JsonCallTests
     }
 
     [Fact]
-    public async Task A_long_answer_is_refused_while_memory_is_short()
+    public async Task A_call_that_has_run_gets_its_long_answer_while_memory_is_short()
     {
         _health.Set(new string('a', 300_000), serving: true);
         Assert.Equal((200, 0), (await CallAsync("List", "{}"), _memory.Held));
         _memory.Hold(_limit = 1);
-        Assert.Equal((429, 1), (await CallAsync("List", "{}"), _memory.Held));
+        Assert.Equal((200, 1), (await CallAsync("List", "{}"), _memory.Held));
     }
 
     [Fact]

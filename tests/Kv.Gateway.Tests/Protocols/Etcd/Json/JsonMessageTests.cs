@@ -44,6 +44,7 @@ public sealed class JsonMessageTests
             var expected = _google.Format(message);
             var written = Write(message, random.Next(1, 40));
             Assert.True(JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(written)), $"seed {seed}, round {round}: {written} and not {expected}");
+            Assert.True(written == Write(message, int.MaxValue), $"seed {seed}, round {round}: {written} differs from the text of one piece");
             var read = JsonMessageReader.Read(Encoding.UTF8.GetBytes(written), message.Descriptor, _maxMessages);
             Assert.True(message.Equals(read), $"seed {seed}, round {round}: {read} and not {message}");
         }
@@ -189,25 +190,15 @@ public sealed class JsonMessageTests
     {
         var output = new ArrayBufferWriter<byte>();
         using var json = new Utf8JsonWriter(output, JsonBody.Format);
-        var fields = new JsonMessageWriter(json, Pieces(message.ToByteArray(), pieceBytes), message.Descriptor);
+        var bytes = new DataQueue();
+        bytes.Add(message.ToByteArray());
+        var fields = new JsonMessageWriter(json, bytes, message.Descriptor, pieceBytes);
         while (fields.WriteNext())
         {
         }
 
         json.Flush();
         return Encoding.UTF8.GetString(output.WrittenSpan);
-    }
-
-    private static ReadOnlySequence<byte> Pieces(byte[] bytes, int size)
-    {
-        var first = new Piece(bytes.AsMemory(0, Math.Min(size, bytes.Length)), null);
-        var last = first;
-        for (var at = size; at < bytes.Length; at += size)
-        {
-            last = new Piece(bytes.AsMemory(at, Math.Min(size, bytes.Length - at)), last);
-        }
-
-        return new ReadOnlySequence<byte>(first, 0, last, last.Memory.Length);
     }
 
     private static IMessage Some(Random random, MessageDescriptor type, int depth)
@@ -249,17 +240,4 @@ public sealed class JsonMessageTests
         FieldType.Bytes => ByteString.CopyFrom([.. Enumerable.Range(0, random.Next(100)).Select(_ => (byte)random.Next(256))]),
         _ => throw new InvalidOperationException($"{field.FullName}: add {field.FieldType} here and to the writer"),
     };
-
-    private sealed class Piece : ReadOnlySequenceSegment<byte>
-    {
-        public Piece(ReadOnlyMemory<byte> memory, Piece? before)
-        {
-            Memory = memory;
-            if (before is not null)
-            {
-                RunningIndex = before.RunningIndex + before.Memory.Length;
-                before.Next = this;
-            }
-        }
-    }
 }

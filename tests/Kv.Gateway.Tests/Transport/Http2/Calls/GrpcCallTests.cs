@@ -291,11 +291,7 @@ public sealed class GrpcCallTests
             return Task.CompletedTask;
         }
 
-        public bool SendOnlyMessage(DataWriter message, Metadata? trailers)
-        {
-            (Status, Messages) = (Status.DefaultSuccess, Messages + 1);
-            return true;
-        }
+        public void SendOnlyMessage(DataWriter message, Metadata? trailers) => (Status, Messages) = (Status.DefaultSuccess, Messages + 1);
 
         public void SendStatus(Status status, Metadata? trailers) => Status = status;
 
