@@ -86,7 +86,9 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
         }
 
         var (trace, started, times) = (method.Observer.Begun(client), Stopwatch.GetTimestamp(), new CallTimes());
+        var sender = new MessageSender(http, http.Features.GetRequiredFeature<ClientMemory>());
         http.Features.Set(times);
+        http.Features.Set(sender);
         try
         {
             await _package.Value.Methods[path](http).ConfigureAwait(false);
@@ -94,6 +96,7 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
         finally
         {
             method.Observer.Ended(new CallEnd(CodeOf(http), started, times.Requested, trace, client));
+            await sender.CloseAsync().ConfigureAwait(false);
         }
     }
 

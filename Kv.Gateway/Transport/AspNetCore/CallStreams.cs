@@ -27,7 +27,7 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> requests, Cancellat
 /// <summary>The responses of a stream. A write to a disconnected client is cancelled.</summary>
 /// <param name="responses">The package's stream.</param>
 /// <param name="gone">Cancelled when the client has disconnected or the deadline has passed.</param>
-internal sealed class ResponseStream<T>(IServerStreamWriter<T> responses, CancellationToken gone) : IServerStreamWriter<T>
+internal sealed class ResponseStream<T>(IServerStreamWriter<Outgoing<T>> responses, MessageSender sender, CancellationToken gone) : IServerStreamWriter<T>
 {
     /// <inheritdoc/>
     public WriteOptions? WriteOptions
@@ -44,7 +44,8 @@ internal sealed class ResponseStream<T>(IServerStreamWriter<T> responses, Cancel
     {
         try
         {
-            await responses.WriteAsync(message, cancellationToken).ConfigureAwait(false);
+            await responses.WriteAsync(new Outgoing<T>(message, sender), cancellationToken).ConfigureAwait(false);
+            await sender.SendLongAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (Exception ended) when (ended is InvalidOperationException or IOException && gone.IsCancellationRequested)
         {

@@ -42,38 +42,52 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
 
     private sealed class Binder(GrpcServer server, ServiceMethodProviderContext<AllServices> package) : ServiceBinderBase
     {
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-            package.AddUnaryMethod(Counted(method), [], (_, request, context) =>
+        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler)
+        {
+            var served = server.Find(method.FullName)!;
+            package.AddUnaryMethod(Counted(method), [], async (_, request, context) =>
             {
-                context.GetHttpContext().Features.GetRequiredFeature<CallTimes>().Requested = Stopwatch.GetTimestamp();
-                return handler!(request, context.With(context.GetHttpContext().Features));
+                var features = context.GetHttpContext().Features;
+                features.GetRequiredFeature<CallTimes>().Requested = Stopwatch.GetTimestamp();
+                var sender = features.GetRequiredFeature<MessageSender>();
+                if (sender.Memory.IsBehind && !await sender.Memory.WaitAsync(context.CancellationToken).ConfigureAwait(false))
+                {
+                    throw new RpcException(served.Behind);
+                }
+
+                var response = await handler!(request, context.With(features)).ConfigureAwait(false);
+                return new Outgoing<TResponse>(response, sender);
             });
+        }
 
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
             package.AddServerStreamingMethod(
                 Counted(method), [],
                 (_, request, responses, context) =>
-                    handler!(request, new ResponseStream<TResponse>(responses, context.CancellationToken), context.With(context.GetHttpContext().Features)));
+                    handler!(request, StreamOf(responses, context), context.With(context.GetHttpContext().Features)));
 
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             package.AddDuplexStreamingMethod(Counted(method), [], (_, requests, responses, context) =>
                 handler!(
-                    new RequestStream<TRequest>(requests, context.CancellationToken), new ResponseStream<TResponse>(responses, context.CancellationToken),
+                    new RequestStream<TRequest>(requests, context.CancellationToken), StreamOf(responses, context),
                     context.With(context.GetHttpContext().Features)));
 
+        private static ResponseStream<T> StreamOf<T>(IServerStreamWriter<Outgoing<T>> responses, ServerCallContext context) =>
+            new(responses, context.GetHttpContext().Features.GetRequiredFeature<MessageSender>(), context.CancellationToken);
+
         /// <summary>Wraps a method's marshallers so that they count messages and reject malformed ones with <see cref="GrpcServer"/>'s texts.</summary>
-        private Method<TRequest, TResponse> Counted<TRequest, TResponse>(Method<TRequest, TResponse> method)
+        private Method<TRequest, Outgoing<TResponse>> Counted<TRequest, TResponse>(Method<TRequest, TResponse> method)
             where TRequest : class
             where TResponse : class
         {
             var served = (GrpcMethod<TRequest, TResponse>)server.Find(method.FullName)!;
-            return new Method<TRequest, TResponse>(
+            return new Method<TRequest, Outgoing<TResponse>>(
                 method.Type, method.ServiceName, method.Name,
                 Marshallers.Create<TRequest>(
                     static (_, _) => throw new InvalidOperationException("Requests are read here, never written."),
                     context => served.Read(context.PayloadAsReadOnlySequence(), isCompressed: false, out _)),
-                Marshallers.Create<TResponse>(
-                    (response, context) => method.ResponseMarshaller.ContextualSerializer(response, new CountedMessage(context, served.Observer)),
+                Marshallers.Create<Outgoing<TResponse>>(
+                    (response, context) => response.Sender.Serialize(served.Write(response.Message), context),
                     static _ => throw new InvalidOperationException("Responses are written here, never read.")));
         }
     }
