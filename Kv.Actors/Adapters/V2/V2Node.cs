@@ -13,9 +13,13 @@ internal sealed record V2Node(string Path, string? Value, long Created = 0, long
     /// <summary>Whether it is a directory. A deleted file has no value either.</summary>
     public bool IsDirectory { get; init; }
 
-    /// <summary>A directory's children, if they were requested.</summary>
+    /// <summary>A directory's children, if they were requested. They are decoded while they are enumerated.</summary>
     [JsonIgnore]
-    public List<V2Node> Nodes { get; init; } = [];
+    public IEnumerable<V2Node> Nodes { get; init; } = [];
+
+    /// <summary>The memory that <see cref="Nodes"/> holds, with all descendants. Set only for the directory that was requested.</summary>
+    [JsonIgnore]
+    public long ListBytes { get; init; }
 
     /// <summary>Whether a path has a name with a leading underscore below a directory. Listings and recursive waits skip such paths.</summary>
     /// <param name="below">The directory, with a trailing slash.</param>

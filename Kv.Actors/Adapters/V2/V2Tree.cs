@@ -83,28 +83,36 @@ internal sealed class V2Tree(MvccRoot kv)
         yield return path;
     }
 
-    private static string ParentOf(string path) => path.LastIndexOf('/') is > 0 and var slash ? path[..slash] : "/";
+    /// <summary>Enumerates the children of a directory, except for hidden ones. Static, so that a slow client keeps no state of the store in memory.</summary>
+    /// <param name="listed">Has the directory's descendants, in key order.</param>
+    /// <param name="prefix">The directory's key and a slash.</param>
+    private static IEnumerable<V2Node> ChildrenOf(RangeResult listed, byte[] prefix, bool isRecursive)
+    {
+        var found = listed.Kvs.BinarySearch(new KeyPosition(prefix));
+        for (var i = found < 0 ? ~found : found; i < listed.Kvs.Length && listed.Kvs[i].Key.AsSpan().StartsWith(prefix); i++)
+        {
+            var version = listed.Kvs[i];
+            var name = version.Key.AsSpan(prefix.Length);
+            if (name.StartsWith((byte)'_') || name.Contains((byte)'/'))
+            {
+                continue;
+            }
+
+            var node = V2Keys.ReadNode(version);
+            yield return isRecursive && node.IsDirectory ? node with { Nodes = ChildrenOf(listed, [.. version.Key, (byte)'/'], isRecursive) } : node;
+        }
+    }
 
     private V2Node List(V2Node directory, bool isRecursive)
     {
-        var path = directory.Path.TrimEnd('/');
-        var below = path + "/";
-        var parents = new Dictionary<string, V2Node> { [directory.Path] = directory with { Nodes = [] } };
-        var versions = kv.Range(new RangeQuery(V2Keys.Below(path))).Value!.Kvs;
-        ValuePrefetch.Begin(versions);
-        foreach (var version in versions)
-        {
-            var node = V2Keys.ReadNode(version);               // a directory's key sorts before those of its children
-            if (!V2Node.IsHidden(node.Path, below) && parents.TryGetValue(ParentOf(node.Path), out var parent))
-            {
-                parent.Nodes.Add(node);
-                if (isRecursive && node.IsDirectory)
-                {
-                    parents.Add(node.Path, node);
-                }
-            }
-        }
+        var below = V2Keys.Below(directory.Path.TrimEnd('/'));
+        var listed = kv.Range(new RangeQuery(below)).Value!;
+        ValuePrefetch.Begin(listed.Kvs);
+        return directory with { Nodes = ChildrenOf(listed, below.Key, isRecursive), ListBytes = listed.Count * nint.Size };
+    }
 
-        return parents[directory.Path];
+    private readonly struct KeyPosition(byte[] key) : IComparable<KeyVersion>
+    {
+        public int CompareTo(KeyVersion? other) => key.AsSpan().SequenceCompareTo(other!.Key);
     }
 }

@@ -31,9 +31,6 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>The excess over the limit of responses, which arises because every connection may hold a little.</summary>
     public long ResponseExcessBytes => HeapBytes / 16;
 
-    /// <summary>One list in JSON, which is held whole.</summary>
-    public long JsonResponseBytes => HeapBytes / 12;
-
     /// <summary>This member's proposals that are not applied yet. The log's buffers and a checkpoint each copy those of all members.</summary>
     public long WaitingWriteBytes => HeapBytes / 32;
 

@@ -135,7 +135,7 @@ internal sealed class ConsulApi : IAsyncDisposable
                 : ConsulAnswer.Text(StatusCodes.Status405MethodNotAllowed, $"method {method} not allowed");
         }
 
-        // As in etcd's API, one list of keys may exceed the limit: it is as large as the stored data. Other responses repeat data.
+        // A stored value can always be read, and long lists of keys are sent in parts. Other responses repeat data.
         var maxBytes = route.Path == "/v1/kv/" ? long.MaxValue : _store.Node.Settings.MaxResponseBytes;
         using var body = new ResponseBudget(http.Features.Get<ClientMemory>(), maxBytes: int.MaxValue);
         var request = new ConsulRequest(http, target, route.Path.Length) { BodyBudget = body, MaxResponseBytes = maxBytes, Clock = _store.Clock };

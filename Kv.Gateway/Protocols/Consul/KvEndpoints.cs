@@ -1,8 +1,6 @@
 using System.Text;
-using System.Text.Json;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Consul.Keys;
-using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
 using Kv.Gateway.Consul.Requests;
 
@@ -63,50 +61,13 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
     }
 
     private Task<ConsulAnswer> ListAsync(ConsulRequest request, byte[] prefix) =>
-        store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state =>
-            ConsulEntry.CountReadable(state, prefix) == 0
-                ? ConsulAnswer.NotFound
-                : ConsulAnswer.Json(json =>
-            {
-                json.WriteStartArray();
-                foreach (var entry in ConsulEntry.ListReadable(state, prefix))
-                {
-                    entry.WriteTo(json);
-                }
-
-                json.WriteEndArray();
-            }));
+        store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state => KvLists.Entries(state, prefix));
 
     /// <summary>Lists key names, each cut off after the next separator. Consul's first clients spelled the parameter <c>seperator</c>.</summary>
     private Task<ConsulAnswer> ListNamesAsync(ConsulRequest request, byte[] prefix)
     {
         var separator = Encoding.UTF8.GetBytes(request["separator"] ?? request["seperator"] ?? "");
-        return store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state =>
-            prefix.Length > 0 && ConsulEntry.CountReadable(state, prefix) == 0
-                ? ConsulAnswer.NotFound
-                : ConsulAnswer.Json(json => WriteNames(json, state, prefix, separator)));
-    }
-
-    private static void WriteNames(Utf8JsonWriter json, StoreView state, byte[] prefix, byte[] separator)
-    {
-        ReadOnlySpan<byte> last = default;
-        var readable = state.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)));
-        json.WriteStartArray();
-        foreach (var value in readable.SelectMany(range => state.Kv.LiveAt(range, state.Kv.CurrentRevision)))
-        {
-            var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
-            if (!last.IsEmpty && name.StartsWith(last))
-            {
-                continue;
-            }
-
-            var end = separator.Length == 0 ? -1 : name[prefix.Length..].IndexOf(separator);
-            name = end < 0 ? name : name[..(prefix.Length + end + separator.Length)];
-            last = end < 0 ? default : name;
-            json.WriteStringValue(Encoding.UTF8.GetString(name));
-        }
-
-        json.WriteEndArray();
+        return store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state => KvLists.Names(state, prefix, separator));
     }
 
     private async Task<ConsulAnswer> PutAsync(ConsulRequest request, byte[] name)

@@ -13,9 +13,6 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
 {
     private const int MaxOperations = 128;
 
-    /// <summary>The results may take this fraction of the memory for responses, because a small transaction can read the same keys many times.</summary>
-    private const int PartOfResponseMemory = 8;
-
     private static readonly SearchValues<char> _base64 = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=");
 
     /// <inheritdoc/>
@@ -32,7 +29,7 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         ConsulAudit.Writes(operations);
 
         // The memory is reserved while the transaction is planned, because its response cannot be refused after the commit.
-        var maxBytes = Math.Max(store.Node.Settings.MaxResponseBytes / PartOfResponseMemory, 2L * store.Settings.MaxValueBytes);
+        var maxBytes = Math.Max(store.Node.Settings.MaxResponseBytes, 2L * store.Settings.MaxValueBytes);
         using var budget = new ResponseBudget(request.Memory, maxBytes);
         var txn = new KvRequest(operations, IsTransaction: true) { AdmitsResults = budget.TryGrowTo };
         if (txn.HasWrites)
@@ -45,7 +42,7 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         var ranges = operations.OfType<ConsulOperation>().Select(static operation => KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, operation.Key)));
         using var turn = await store.TakeTurnAsync(request, view, [.. ranges]).ConfigureAwait(false);
         var answer = Answer(request, txn, txn.ApplyTo(new ConsulTxn(view)), budget);
-        turn?.EndRead(keys: 0, answer.Content.Length);
+        turn?.EndRead(keys: 0, answer.Bytes);
         return answer;
     }
 
@@ -57,22 +54,36 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         }
 
         var status = response.Succeeded ? StatusCodes.Status200OK : StatusCodes.Status409Conflict;
-        return ConsulAnswer.Json(json => Write(json, response, isRead: !txn.HasWrites), status).Rendered(request) with { HasLeaderOnly = !txn.HasWrites };
+        var bytes = response.Succeeded ? response.Results.Sum(static result => result.ResponseBytes) : 0;
+        var isRead = !txn.HasWrites;
+        return ConsulAnswer.List(json => Write(json, response, isRead), bytes, status).Rendered(request) with { HasLeaderOnly = isRead };
     }
 
-    private void Write(Utf8JsonWriter json, KvResponse response, bool isRead)
+    private IEnumerable<long> Write(Utf8JsonWriter json, KvResponse response, bool isRead)
     {
         json.WriteStartObject();
-        WriteList(json, "Results", response.Succeeded ? response.Results : null, result =>
+        if (response.Succeeded)
         {
-            json.WritePropertyName("KV");
-            result.Entry.WriteTo(json, result.IsMissing ? 0 : response.Revision, result.HasValue);
-        });
-        WriteList(json, "Errors", response.Succeeded ? null : response.Failures, failure =>
+            var heldBytes = response.Results.Sum(static result => result.MemoryBytes);
+            json.WriteStartArray("Results");
+            foreach (var result in response.Results)
+            {
+                json.WriteStartObject();
+                json.WritePropertyName("KV");
+                result.Entry.WriteTo(json, result.IsMissing ? 0 : response.Revision, result.HasValue);
+                json.WriteEndObject();
+                yield return heldBytes;
+            }
+
+            json.WriteEndArray();
+            json.WriteNull("Errors");
+        }
+        else
         {
-            json.WriteNumber("OpIndex", failure.Operation);
-            json.WriteString("What", ConsulRefusal.Of(failure.Error).Message);
-        });
+            json.WriteNull("Results");
+            WriteErrors(json, response.Failures);
+        }
+
         if (isRead)
         {
             json.WriteNumber("Index", 0);
@@ -84,20 +95,14 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         json.WriteEndObject();
     }
 
-    /// <summary>Writes an array of objects, or null.</summary>
-    private static void WriteList<T>(Utf8JsonWriter json, string name, List<T>? items, Action<T> writeFields)
+    private static void WriteErrors(Utf8JsonWriter json, List<KvFailure> failures)
     {
-        if (items is null)
-        {
-            json.WriteNull(name);
-            return;
-        }
-
-        json.WriteStartArray(name);
-        foreach (var item in items)
+        json.WriteStartArray("Errors");
+        foreach (var failure in failures)
         {
             json.WriteStartObject();
-            writeFields(item);
+            json.WriteNumber("OpIndex", failure.Operation);
+            json.WriteString("What", ConsulRefusal.Of(failure.Error).Message);
             json.WriteEndObject();
         }
 

@@ -29,6 +29,20 @@ internal static class V2Bodies
         json.WriteEndObject();
     }
 
+    /// <summary>Writes the response to a read, as <see cref="Http.JsonSteps"/>.</summary>
+    public static IEnumerable<long> WriteRead(Utf8JsonWriter json, V2Node node, DateTimeOffset now)
+    {
+        json.WriteStartObject();
+        json.WriteString("action", "get");
+        json.WritePropertyName("node");
+        foreach (var written in WriteTree(json, node, now))
+        {
+            yield return node.ListBytes + (sizeof(char) * (written.Value?.Length ?? 0L));
+        }
+
+        json.WriteEndObject();
+    }
+
     public static void WriteError(Utf8JsonWriter json, V2Error error)
     {
         json.WriteStartObject();
@@ -39,7 +53,41 @@ internal static class V2Bodies
         json.WriteEndObject();
     }
 
+    /// <summary>Writes a node with its descendants, and pauses after each of them.</summary>
+    private static IEnumerable<V2Node> WriteTree(Utf8JsonWriter json, V2Node node, DateTimeOffset now)
+    {
+        BeginNode(json, node, now);
+        var hasChildren = false;
+        foreach (var child in node.Nodes)
+        {
+            if (!hasChildren)
+            {
+                json.WriteStartArray("nodes");
+                hasChildren = true;
+            }
+
+            foreach (var written in WriteTree(json, child, now))
+            {
+                yield return written;
+            }
+        }
+
+        if (hasChildren)
+        {
+            json.WriteEndArray();
+        }
+
+        EndNode(json, node);
+        yield return node;
+    }
+
     private static void WriteNode(Utf8JsonWriter json, V2Node node, DateTimeOffset now)
+    {
+        BeginNode(json, node, now);
+        EndNode(json, node);
+    }
+
+    private static void BeginNode(Utf8JsonWriter json, V2Node node, DateTimeOffset now)
     {
         json.WriteStartObject();
         if (node.Path != "/")
@@ -62,14 +110,10 @@ internal static class V2Bodies
             json.WriteString("expiration", end.UtcDateTime.ToString("O"));
             json.WriteNumber("ttl", Math.Max(1, (long)Math.Ceiling((end - now).TotalSeconds)));
         }
+    }
 
-        if (node.Nodes.Count > 0)
-        {
-            json.WriteStartArray("nodes");
-            node.Nodes.ForEach(child => WriteNode(json, child, now));
-            json.WriteEndArray();
-        }
-
+    private static void EndNode(Utf8JsonWriter json, V2Node node)
+    {
         if (node.Path != "/")
         {
             json.WriteNumber("modifiedIndex", node.Modified);

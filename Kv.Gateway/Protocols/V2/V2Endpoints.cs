@@ -51,7 +51,7 @@ internal sealed class V2Endpoints(StoreClient client, V2Store store, V2Watches w
         }
 
         body.Write("\n"u8);
-        await JsonBody.SendAsync(http.Response, body, isOnly: false, http.RequestAborted).ConfigureAwait(false);
+        await JsonBody.SendCountedAsync(http, body.WrittenMemory, isOnly: false).ConfigureAwait(false);
     }
 
     /// <summary>Executes a request and sends its response, or returns an error without sending anything.</summary>
@@ -85,7 +85,12 @@ internal sealed class V2Endpoints(StoreClient client, V2Store store, V2Watches w
         if (found.Ok)
         {
             var (node, index) = found.Value;
-            await RespondAsync(http, StatusCodes.Status200OK, index, BodyOf(new V2Event("get", node), isBrief: false)).ConfigureAwait(false);
+            SetHeaders(http, StatusCodes.Status200OK, index);
+            if (!HttpMethods.IsHead(http.Request.Method))
+            {
+                using var parts = new JsonParts(http, json => V2Bodies.WriteRead(json, node, client.Clock.GetUtcNow()), JsonBody.Format, endsLine: true);
+                await parts.SendAsync(isOnly: false).ConfigureAwait(false);
+            }
         }
 
         return found.Error;

@@ -24,26 +24,27 @@ internal sealed record ConsulEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemo
         kv.Get(ConsulKeys.In(ConsulKeys.Kv, name)) is { } value ? Of(kv, value, kv.Get(ConsulKeys.In(ConsulKeys.Meta, name))) : null;
 
     /// <summary>Lists the entries under a prefix, sorted by key.</summary>
-    public static List<ConsulEntry> List(MvccRoot kv, ReadOnlySpan<byte> prefix) => [.. ListRange(kv, KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)))];
+    public static List<ConsulEntry> List(MvccRoot kv, ReadOnlySpan<byte> prefix) =>
+        [.. ListRange(kv, KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).Select(static stored => stored.Read())];
 
     /// <summary>Enumerates the entries under a prefix that a caller may read, sorted by key. The other entries cost nothing.</summary>
-    public static IEnumerable<ConsulEntry> ListReadable(StoreView view, ReadOnlySpan<byte> prefix) =>
+    public static IEnumerable<StoredEntry> ListReadable(StoreView view, ReadOnlySpan<byte> prefix) =>
         view.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).SelectMany(range => ListRange(view.Kv, range));
 
     /// <summary>Counts the entries that <see cref="ListReadable"/> returns, without visiting them.</summary>
     public static long CountReadable(StoreView view, ReadOnlySpan<byte> prefix) =>
         view.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).Sum(range => view.Kv.Count(range));
 
-    /// <summary>Reads in pages, so that a list which is refused for its size has not taken that memory before.</summary>
-    private static IEnumerable<ConsulEntry> ListRange(MvccRoot kv, KeyRange range) =>
+    /// <summary>Reads in pages, so that a long list needs no temporary arrays of its size.</summary>
+    private static IEnumerable<StoredEntry> ListRange(MvccRoot kv, KeyRange range) =>
         kv.LiveAt(range, kv.CurrentRevision).Chunk(PageKeys).SelectMany(values => Assemble(kv, values));
 
-    private static List<ConsulEntry> Assemble(MvccRoot kv, KeyVersion[] values)
+    private static List<StoredEntry> Assemble(MvccRoot kv, KeyVersion[] values)
     {
         var metas = Range(kv, new KeyRange(MetaKeyOf(values[0]), [.. MetaKeyOf(values[^1]), 0]));
         ValuePrefetch.Begin(values);
         ValuePrefetch.Begin(metas);
-        var (list, next) = (new List<ConsulEntry>(values.Length), 0);
+        var (list, next) = (new List<StoredEntry>(values.Length), 0);
         foreach (var value in values)
         {
             var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
@@ -53,20 +54,14 @@ internal sealed record ConsulEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemo
                 next++;
             }
 
-            list.Add(Of(kv, value, next < metas.Length && order == 0 ? metas[next] : null));
+            list.Add(StoredEntry.Of(kv, value, next < metas.Length && order == 0 ? metas[next] : null));
         }
 
         return list;
     }
 
-    /// <summary>Assembles an entry. Metadata older than the value belongs to an earlier key that was deleted through etcd's API, and is ignored.</summary>
-    public static ConsulEntry Of(MvccRoot kv, KeyVersion value, KeyVersion? stored)
-    {
-        var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
-        var meta = stored?.ModRevision >= value.CreateRevision ? KvMeta.Read(stored.ReadValue()) : KvMeta.None;
-        var isHeld = meta.Session.Length > 0 && kv.Get(ConsulKeys.In(ConsulKeys.Lock, name))?.ModRevision >= value.CreateRevision;
-        return new ConsulEntry(name.ToArray(), value, default, meta, isHeld ? meta.Session : "", value.CreateRevision, value.ModRevision);
-    }
+    /// <summary>Assembles an entry from its value and its stored metadata.</summary>
+    public static ConsulEntry Of(MvccRoot kv, KeyVersion value, KeyVersion? stored) => StoredEntry.Of(kv, value, stored).Read();
 
     /// <summary>Whether the entry has this value. The stored value is read only if the lengths are equal.</summary>
     public bool HasValue(ReadOnlySpan<byte> value) => (Stored?.ValueLength ?? Fresh.Length) == value.Length && Value.Span.SequenceEqual(value);

@@ -58,7 +58,7 @@ internal sealed class ConsulTxn(StoreView view)
         }));
         foreach (var stored in ConsulEntry.ListReadable(view, prefix))
         {
-            Load(stored.Name).IsObserved = true;
+            Load(ConsulKeys.NameIn(ConsulKeys.Kv, stored.Value.Key).ToArray()).IsObserved = true;
         }
 
         return [.. _drafts.Values.Where(draft => draft.Now is not null && draft.Name.AsSpan().StartsWith(prefix) && CanRead(draft.Name))

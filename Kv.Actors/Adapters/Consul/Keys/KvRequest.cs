@@ -7,13 +7,10 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <param name="IsTransaction">Whether the request came through the transaction API, which checks all operations before it runs any.</param>
 internal sealed record KvRequest(IReadOnlyList<ConsulOperation?> Operations, bool IsTransaction)
 {
-    /// <summary>The size of a result without key and value. A tree that is too large by this measure is refused before it is loaded.</summary>
-    private const int LeastResultBytes = 80;
-
     /// <summary>The failure of the operation whose results <see cref="AdmitsResults"/> refused.</summary>
     public static ConsulError ResultsTooLarge { get; } = ConsulError.Invalid("the results of the transaction are too large");
 
-    /// <summary>Is asked after each operation whether results of this many bytes fit into the response; null for no limit.</summary>
+    /// <summary>Is asked after each operation whether there is this much memory for the results; null for no limit.</summary>
     public Func<long, bool>? AdmitsResults { get; init; }
 
     /// <summary>Whether any operation can change a key.</summary>
@@ -47,7 +44,7 @@ internal sealed record KvRequest(IReadOnlyList<ConsulOperation?> Operations, boo
         for (var i = 0; i < Operations.Count; i++)
         {
             var listed = Operations[i] is { Verb: ConsulOperation.GetTree } tree ? txn.CountStored(tree.Key) : 0;
-            if (listed > 0 && AdmitsResults?.Invoke(bytes + (listed * LeastResultBytes)) == false)
+            if (listed > 0 && AdmitsResults?.Invoke(bytes + (listed * KvResult.LeastMemoryBytes)) == false)
             {
                 return new KvResponse([], [new KvFailure(i, ResultsTooLarge)]);
             }
@@ -59,7 +56,7 @@ internal sealed record KvRequest(IReadOnlyList<ConsulOperation?> Operations, boo
 
             for (; counted < response.Results.Count; counted++)
             {
-                bytes += response.Results[counted].ResponseBytes;
+                bytes += response.Results[counted].MemoryBytes;
             }
 
             if (AdmitsResults?.Invoke(bytes) == false)

@@ -14,6 +14,9 @@ internal sealed record ConsulAnswer
 {
     private const string Json8 = "application/json";
 
+    /// <summary>A list up to this size is serialized once for all blocking queries that wait for it.</summary>
+    private const int MaxWholeListBytes = 256 * 1024;
+
     /// <summary>Like Go's encoder, it escapes HTML's special characters but no letters.</summary>
     private static readonly JavaScriptEncoder _encoder = JavaScriptEncoder.Create(UnicodeRanges.All);
     private static readonly JsonWriterOptions _compact = new() { Encoder = _encoder, SkipValidation = true };
@@ -53,11 +56,24 @@ internal sealed record ConsulAnswer
         init => Content = new ReadOnlySequence<byte>(value);
     }
 
+    /// <summary>The size of the rendered body; an estimate if it is sent in parts.</summary>
+    public long Bytes => Parts?.Bytes ?? Content.Length;
+
     /// <summary>The value of <c>X-Consul-Index</c>; 0 omits all query headers.</summary>
     public long Index { get; init; }
 
     /// <summary>Whether to send the leader headers without an index, as for a read-only transaction.</summary>
     public bool HasLeaderOnly { get; init; }
+
+    /// <summary>A body that is serialized for each client while it reads; null if the body is <see cref="Content"/>.</summary>
+    private LongBody? Parts { get; init; }
+
+    /// <summary>A JSON response of any size. A large one is sent in parts.</summary>
+    /// <param name="steps">May run several times, and at once. It must not refer to a state of the store, which a slow client would keep in memory.</param>
+    /// <param name="bytes">An estimate of the size.</param>
+    public static ConsulAnswer List(JsonSteps steps, long bytes, int status = StatusCodes.Status200OK) => bytes > MaxWholeListBytes
+        ? new ConsulAnswer(status) { ContentType = Json8, Parts = new LongBody(steps, bytes, IsPretty: false) }
+        : Json(json => _ = steps(json).LastOrDefault(), status);
 
     public static ConsulAnswer Json(Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => new(status, write);
 
@@ -77,7 +93,7 @@ internal sealed record ConsulAnswer
     {
         if (_write is null)
         {
-            return this;
+            return Parts is null ? this : this with { Parts = Parts with { IsPretty = request.IsPretty } };
         }
 
         var write = _write;
@@ -86,11 +102,11 @@ internal sealed record ConsulAnswer
         using var budget = HttpMethods.IsGet(request.Method) ? new ResponseBudget(request.Memory, request.MaxResponseBytes) : null;
         if (_filtered is { } field && request.ParseFilter() is { } filter)
         {
-            var all = Bytes(_write, _compact, budget).Finish();
+            var all = Serialize(_write, _compact, budget).Finish();
             write = json => filter.Copy(all, json, field);
         }
 
-        var body = Bytes(write, request.IsPretty ? _pretty : _compact, budget);
+        var body = Serialize(write, request.IsPretty ? _pretty : _compact, budget);
         if (request.IsPretty)
         {
             body.Write("\n"u8);
@@ -124,6 +140,11 @@ internal sealed record ConsulAnswer
             }
         }
 
+        if (Parts is not null)
+        {
+            return Parts.SendAsync(http);
+        }
+
         response.ContentLength = Content.Length;
         return Content.IsEmpty ? Task.CompletedTask
             : Content.IsSingleSegment ? JsonBody.SendCountedAsync(http, Content.First, isOnly: true)
@@ -148,12 +169,21 @@ internal sealed record ConsulAnswer
         }
     }
 
-    private static ResponseBuffer Bytes(Action<Utf8JsonWriter> write, in JsonWriterOptions format, ResponseBudget? budget)
+    private static ResponseBuffer Serialize(Action<Utf8JsonWriter> write, in JsonWriterOptions format, ResponseBudget? budget)
     {
         var bytes = new ResponseBuffer(budget);
         using var json = new Utf8JsonWriter(bytes, format);
         write(json);
         json.Flush();
         return bytes;
+    }
+
+    private sealed record LongBody(JsonSteps Steps, long Bytes, bool IsPretty)
+    {
+        public async Task SendAsync(HttpContext http)
+        {
+            using var parts = new JsonParts(http, Steps, IsPretty ? _pretty : _compact, endsLine: IsPretty);
+            await parts.SendAsync(isOnly: true).ConfigureAwait(false);
+        }
     }
 }

@@ -91,7 +91,7 @@ internal sealed class ConsulStore
             if (index is { } newest && (request.Index == 0 || newest > request.Index))
             {
                 var answer = Respond(view, newest);
-                turn?.EndRead(keys: 0, answer.Content.Length);
+                turn?.EndRead(keys: 0, answer.Bytes);
                 return answer;
             }
         }

@@ -1,4 +1,3 @@
-using Kv.Actors.Model;
 using Kv.Gateway.Http2;
 
 namespace Kv.Gateway.Consul.Requests;
@@ -53,14 +52,7 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
             return TooLarge(maxBytes);
         }
 
-        var isUnlimited = maxBytes == long.MaxValue;
-        var fitting = MemoryBudget.OfProcess.JsonResponseBytes;
-        if (isUnlimited && bytes > fitting)
-        {
-            return ConsulRefusal.TooLarge($"the response would have more than the {fitting} bytes that this member has memory for: ask for less at a time");
-        }
-
-        var mayFinish = isUnlimited && _held > 0 && memory?.IsVeryShort != true;   // it would otherwise be refused for its own size
+        var mayFinish = maxBytes == long.MaxValue && _held > 0 && memory?.IsVeryShort != true;     // it would otherwise be refused for its own size
         return mayFinish || memory?.HasRoomFor(bytes - _held) != false ? null : NoRoom;
     }
 }

@@ -44,7 +44,9 @@ public sealed class ConsulLimitsTests
 
         await SendAsync("kv/big/a", new string('a', 300_000));
         const string tree = """{"KV": {"Verb": "get-tree", "Key": "big/"}}""", set = """{"KV": {"Verb": "set", "Key": "written"}}""";
-        var trees = string.Join(',', Enumerable.Repeat(tree, 64));
+        var sets = Enumerable.Range(0, 100).Select(static i => $$$"""{"KV": {"Verb": "set", "Key": "many/{{{i}}}"}}""");
+        await SendAsync("txn", $"[{string.Join(',', sets)}]");
+        var trees = string.Join(',', Enumerable.Repeat("""{"KV": {"Verb": "get-tree", "Key": "many/"}}""", 64));
         Assert.Equal(413, (await SendAsync("txn", $"[{trees}]")).Status);
         Assert.Contains("kv.limits.response-bytes", (await SendAsync("txn", $"[{set}, {trees}]")).Body, StringComparison.Ordinal);
         Assert.Equal(404, (await SendAsync("kv/written")).Status);
