@@ -61,7 +61,7 @@ public sealed class ConsulFaultTests
     public async Task Large_answers_are_refused_while_clients_that_do_not_read_hold_the_memory()
     {
         var settings = Path.GetTempFileName();
-        await File.WriteAllTextAsync(settings, "kv.limits.response-bytes = 1000000");
+        await File.WriteAllTextAsync(settings, "kv.limits.response-bytes = 500000");            // a stalled list holds one value in base64
         await using var api = await ConsulApiServer.StartAsync("--listen-consul-dns=", $"--hocon={settings}");
         File.Delete(settings);
         using var http = new HttpClient { BaseAddress = api.Address };

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Http.Json;
 using Etcdserverpb;
 using Google.Protobuf;
@@ -18,6 +17,9 @@ public sealed class LargeRequestTests : IDisposable
 {
     private const int Megabyte = 1_000_000;
 
+    /// <summary>The base64 text of 25,000 values of 6 kB.</summary>
+    private const int ListBytes = 200 * Megabyte;
+
     private readonly HttpClient _http = new();
     private readonly List<HttpResponseMessage> _watches = [];
 
@@ -28,26 +30,26 @@ public sealed class LargeRequestTests : IDisposable
     }
 
     [InteropFact("memory-limit")]
-    public async Task Json_that_does_not_fit_is_refused_with_advice()
+    public async Task Json_that_exceeds_the_heap_is_streamed()
     {
         await using var member = new SmallMember();
         await member.Server.LaunchAsync();
         using var client = new StoreClient(member.Server);
-        await client.PutAsync(keys: 50_000, valueBytes: 3000);
+        await client.PutAsync(keys: 25_000, valueBytes: 6000);
         var all = new { key = StoreClient.First.ToBase64(), range_end = StoreClient.End.ToBase64(), prev_kv = true };
         var consul = $"http://127.0.0.1:{member.ConsulPort}/v1";
 
-        await AssertRefusedAsync(_http.PostAsJsonAsync($"{member.Server.Url}/v3/kv/range", all));
-        await AssertRefusedAsync(_http.GetAsync(new Uri($"{consul}/kv/?recurse")));
-        await AssertRefusedAsync(_http.PutAsJsonAsync($"{consul}/txn", new[] { new { KV = new { Verb = "get-tree", Key = "0" } } }));
+        await AssertStreamedAsync(HttpMethod.Post, $"{member.Server.Url}/v3/kv/range", all);
+        await AssertStreamedAsync(HttpMethod.Get, $"{consul}/kv/?recurse", body: null);
+        await AssertStreamedAsync(HttpMethod.Put, $"{consul}/txn", new[] { new { KV = new { Verb = "get-tree", Key = "0" } } });
         var names = await _http.GetFromJsonAsync<string[]>($"{consul}/kv/?keys");
-        Assert.Equal(50_000, names!.Length);
+        Assert.Equal(25_000, names!.Length);
 
         using var create = new HttpRequestMessage(HttpMethod.Post, $"{member.Server.Url}/v3/watch");
         create.Content = JsonContent.Create(new { create_request = all });
         using var watch = await _http.SendAsync(create, HttpCompletionOption.ResponseHeadersRead);
-        await client.Keys.DeleteRangeAsync(new DeleteRangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End });
-        Assert.Contains("watch with fragment", await watch.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        await AssertStreamedAsync(HttpMethod.Post, $"{member.Server.Url}/v3/kv/txn", new { success = new[] { new { request_delete_range = all } } });
+        await AssertHasListAsync(watch, lines: 2);
     }
 
     [InteropFact("memory-limit")]
@@ -139,11 +141,26 @@ public sealed class LargeRequestTests : IDisposable
         Assert.Equal(Writes, counted.Count);
     }
 
-    private static async Task AssertRefusedAsync(Task<HttpResponseMessage> request)
+    private async Task AssertStreamedAsync(HttpMethod method, string url, object? body)
     {
-        using var response = await request;
-        Assert.Contains(response.StatusCode, (HttpStatusCode[])[HttpStatusCode.RequestEntityTooLarge, HttpStatusCode.TooManyRequests]);
-        Assert.Contains("less at a time", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        using var request = new HttpRequestMessage(method, url) { Content = body is null ? null : JsonContent.Create(body) };
+        using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        await AssertHasListAsync(response, lines: 1);
+    }
+
+    /// <summary>Reads a number of lines, or to the end, without keeping them.</summary>
+    private static async Task AssertHasListAsync(HttpResponseMessage response, int lines)
+    {
+        var body = await response.EnsureSuccessStatusCode().Content.ReadAsStreamAsync();
+        var buffer = new byte[64 * 1024];
+        var bytes = 0L;
+        while (lines > 0 && await body.ReadAsync(buffer) is > 0 and var read)
+        {
+            bytes += read;
+            lines -= buffer.AsSpan(0, read).Count((byte)'\n');
+        }
+
+        Assert.InRange(bytes, ListBytes, ListBytes + (10 * Megabyte));
     }
 
     private static async Task<bool> TryPutAsync(SmallMember member)

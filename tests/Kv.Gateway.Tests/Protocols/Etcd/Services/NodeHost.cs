@@ -55,6 +55,9 @@ public class NodeHost : IAsyncLifetime
     /// <summary>The node, when it is one of this process.</summary>
     public KvNode Node => _node ?? throw new InvalidOperationException("this test looks inside the node, so it cannot run against another server");
 
+    /// <summary>The memory that is charged for unread responses.</summary>
+    internal long HeldBytes => _app!.Protocols.Context.Memory.Held;
+
     /// <summary>A connection that all clients below share.</summary>
     public GrpcChannel Channel { get; private set; } = null!;
 
@@ -164,7 +167,7 @@ public class NodeHost : IAsyncLifetime
                 "--data-dir", Path.Combine(_folder, "data"), $"--listen-client-urls=http://{endpoint}", $"--advertise-client-urls=http://{endpoint}",
                 $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}", $"--initial-cluster=default={peer}", $"--hocon={hocon}", .. _flags,
             ],
-            GrpcServerInUse,
+            _flags.Any(static flag => flag.StartsWith("--grpc-server", StringComparison.Ordinal)) ? [] : GrpcServerInUse,
             File.ReadAllText);
         var options = Assert.IsType<ConfigResult.Run>(resolved).Options;
         var host = HostServices.Real with
