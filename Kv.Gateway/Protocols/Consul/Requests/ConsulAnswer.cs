@@ -14,7 +14,7 @@ internal sealed record ConsulAnswer
 {
     private const string Json8 = "application/json";
 
-    /// <summary>A list up to this size is serialized once for all blocking queries that wait for it.</summary>
+    /// <summary>A list up to this size is serialized once, and shared by identical blocking queries.</summary>
     private const int MaxWholeListBytes = 256 * 1024;
 
     /// <summary>Like Go's encoder, it escapes HTML's special characters but no letters.</summary>
