@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Kv.Load;
 using Kv.Load.Beside;
+using Kv.Load.Capacity;
 using Kv.Load.Clients;
 using Kv.Load.Consul;
 using Kv.Load.Events;
@@ -262,10 +263,6 @@ tenants.SetAction((parsed, _) =>
     };
 });
 
-var memory = new Command("memory", "Measures how many keys fit under several memory limits. Needs root.") { gateway, dataRoot };
-memory.SetAction((parsed, _) =>
-    new MemorySizes(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!)).RunAsync());
-
 var workloads = new Command("workloads", "Lists the workloads.");
 workloads.SetAction(_ => Console.WriteLine(list));
 
@@ -286,7 +283,7 @@ return await new RootCommand($"Load generator for anything that speaks the etcd 
     footprint,
     fill,
     tenants,
-    memory,
+    new MemoryCommand(gateway, flags, dataRoot).Create(),
     workloads,
 }.Parse(args).InvokeAsync();
 

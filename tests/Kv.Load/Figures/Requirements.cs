@@ -26,7 +26,8 @@ internal static class Requirements
         ? null
         : $"The figures need etcd 3.5, but the etcd on the path says '{version.Split('\n')[0]}'. {HowToGet}";
 
-    private static async Task<string?> EtcdObstacleAsync() =>
+    /// <summary>Returns null if the etcd on the path is 3.5, or else the reason.</summary>
+    public static async Task<string?> EtcdObstacleAsync() =>
         Command.Exists("etcd") ? EtcdVersionObstacle(await VersionAsync("etcd")) : $"There is no etcd on the path. {HowToGet}";
 
     private static string? PartsObstacle(IReadOnlyList<string> parts)

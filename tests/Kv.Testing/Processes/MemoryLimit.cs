@@ -25,6 +25,9 @@ internal sealed class MemoryLimit : IDisposable
         }
     }
 
+    /// <summary>The folder with the group's counters.</summary>
+    public string Folder => _folder;
+
     /// <summary>The command prefix that runs a program in the group.</summary>
     public string[] Launcher => ["sh", "-c", "echo $$ > \"$0/cgroup.procs\" && exec \"$@\"", _folder];
 

@@ -1,0 +1,28 @@
+using Etcdserverpb;
+using Google.Protobuf;
+
+namespace Kv.Load.Capacity.Loads;
+
+/// <summary>Keys with one small version each.</summary>
+internal sealed class KeyLoad(LoadClient client) : MemoryLoad(client)
+{
+    private readonly KeyPrefix _prefix = new("keys/");
+    private readonly ByteString _value = RandomValue(100);
+    private int _count;
+
+    public override async Task RunAsync(int amount)
+    {
+        await Client.FillAsync(_count, amount, _prefix.ScatteredKey, _value, batch: 100);
+        _count = amount;
+    }
+
+    public override async Task CheckStoredAsync(LoadClient reader)
+    {
+        Require(await reader.CountAsync(_prefix) >= _count, "keys are missing");
+        foreach (var number in Sample(_count))
+        {
+            var response = await reader.Store.RangeAsync(new RangeRequest { Key = _prefix.ScatteredKey(number) }, reader.Options);
+            Require(response.Kvs is [var found] && found.Value == _value, "a key has lost its value");
+        }
+    }
+}
