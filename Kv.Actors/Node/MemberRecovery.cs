@@ -166,7 +166,7 @@ public sealed class MemberRecovery
         if (_download is not null && plan.WhyNotHere is null)
         {
             downloading?.Invoke($"{plan.Backup.Path} at {_download.Position}");
-            await _download.RebuildAsync(_disk, ScratchDirectory.ForRestore(_settings.DataDir), host.Stopping).ConfigureAwait(false);
+            await _download.RebuildAsync(_disk, ScratchDirectory.ForRestore(_settings.DataDir), _settings.KeyCapacity, host.Stopping).ConfigureAwait(false);
         }
 
         return ReadBackup(plan);
@@ -185,7 +185,7 @@ public sealed class MemberRecovery
         Lineage[] replaced = [StoredLineage(), _current?.Lineage ?? Lineage.None];
         var currentRevision = _current?.Kv.CurrentRevision ?? 0;
         long? seenRevision = BumpsRevision ? currentRevision : null;
-        _backup = RestoredBackup.Read(_disk, plan, LineageOrigin.Restore, replaced, seenRevision, _clock);
+        _backup = RestoredBackup.Read(_disk, plan, LineageOrigin.Restore, replaced, seenRevision, _clock, _settings.StoreFiles);
         string?[] warnings =
         [
             plan.Note,

@@ -35,7 +35,7 @@ internal static class NodeGauges
         metrics.LostValues.From(() => segments.Lost?.Count ?? 0);
         metrics.QuotaBytes.Set(node.Settings.QuotaBytes);
         metrics.EventQuotaBytes.Set(node.Settings.EventQuotaBytes);
-        metrics.KeyMemoryLimitBytes.From(() => node.KeyMemoryLimit.Bytes);
+        metrics.KeyMemoryLimitBytes.From(() => Math.Min(node.KeyMemoryLimit.Bytes, node.Settings.KeyMemoryBytes));
         metrics.KeyMemoryBytes.From(() => published.Current.Kv.Stats.KeyMemoryBytes);
         metrics.EventBytes.From(() => published.Current.Kv.Stats.EventBytes);
         metrics.CurrentRevision.From(() => published.Current.Kv.CurrentRevision);

@@ -10,6 +10,7 @@ using Kv.Actors.Messaging;
 using Kv.Actors.Model;
 using Kv.Actors.Monitoring;
 using Kv.Actors.Peers;
+using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
@@ -96,6 +97,12 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             return Directive.Stop;
         }
 
+        if (failure is KeysDoNotFitException)
+        {
+            _setup.Ended.TrySetResult(new NodeExitReason(failure.Message));
+            return Directive.Stop;
+        }
+
         if (failure is LostValueException lost)                // the store needs it to apply the log
         {
             _setup.Member.Checkpoints.Segments.Stop(lost.Path, lost);
@@ -119,7 +126,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         var limits = new StoreLimits(settings.CompactionBatch, settings.CompactionPause, settings.SlowApply, settings.ApplyTurn)
         {
             PublishesEachWrite = setup.Member.Checkpoints.Segments.Lost is { IsSalvage: true },
-            KeyMemoryBytes = settings.KeyMemoryBytes,
+            Keys = settings.KeyCapacity,
             ValueMemoryBytes = settings.ValueMemoryBytes,
         };
         var storeSetup = new StoreActorSetup(setup.Member, setup.Shared, limits)
@@ -128,6 +135,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             Lessor = lessor,
             WatchHub = hub,
             RaiseNoSpace = () => setup.Proposer.RaiseNoSpaceAsync(),
+            SetMemoryAlarm = isRaised => setup.Proposer.ProposeOwnAsync<AlarmResponse>(MemoryAlarm.Request(isRaised)),
             Tokens = setup.Tokens,
         };
         var store = Context.ActorOf(ActorProps.Of(() => new StoreActor(storeSetup)).WithDispatcher(Dispatcher), "store");

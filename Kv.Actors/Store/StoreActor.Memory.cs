@@ -1,38 +1,62 @@
-using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
-using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.State;
 
 namespace Kv.Actors.Replication;
 
-/// <content>Raises the alarm when the keys fill their memory. Each member checks, whichever member or protocol has proposed the writes.</content>
+/// <content>Raises and clears the alarm for memory, and stops a member that the keys have outgrown.</content>
 internal sealed partial class StoreActor
 {
-    private bool _hasReportedMemory;
+    private static readonly TimeSpan _memoryInterval = TimeSpan.FromSeconds(1);
+
+    private readonly MemoryAlarm _memoryAlarm;
+    private Task _changingAlarm = Task.CompletedTask;
 
     /// <summary>Ends the snapshots of clients that keep too much memory. Call it before the next state is published.</summary>
     private void CheckRetainedMemory(in MvccStats next) => _setup.Member.Retained.Changed(
-        _setup.Member.PublishedState.Current.Kv.Stats, next, _setup.Limits.KeyMemoryBytes, _setup.Limits.ValueMemoryBytes);
+        _setup.Member.PublishedState.Current.Kv.Stats, next, _setup.Limits.Keys.LimitBytes, _setup.Limits.ValueMemoryBytes);
 
-    private void CheckKeyMemory(StoreRoot root, IReadOnlyList<KeyVersion> changes)
+    /// <summary>Stops this member if it is too small. The others do not wait for a smaller member, so it needs the room to delete all keys.</summary>
+    /// <exception cref="KeysDoNotFitException">The keys have outgrown it.</exception>
+    private void CheckCapacity(ulong index)
     {
-        var limit = KeyMemoryLimit.Of(root.Members, _setup.Member.Status.Self, _setup.Limits.KeyMemoryBytes);
-        if (!limit.IsReachedBy(root.Kv.Stats) || !IsNew(root.AppliedIndex))
+        var (capacity, stats) = (_setup.Limits.Keys, _machine.Store.Stats);
+        if (stats.KeyMemoryBytes <= capacity.LimitBytes)
         {
-            _hasReportedMemory = false;
             return;
         }
 
-        if (!_hasReportedMemory)
+        var limit = KeyMemoryLimit.Of(_machine.Members, _setup.Member.Status.Self, capacity.LimitBytes);
+        var needsReserve = limit.Bytes > capacity.LimitBytes && IsNew(index);
+        capacity.CheckGrowth(stats, _machine.Members, needsReserve ? stats.Keys * KeyMemory.DeletionBytes : 0);
+    }
+
+    /// <param name="mayClear">Only the timer clears the alarm, so two members that disagree cannot fill the log.</param>
+    private void CheckMemoryAlarm(StoreRoot root, bool mayClear = false)
+    {
+        if (!IsNew(root.AppliedIndex))
         {
-            _hasReportedMemory = true;
-            _log.Warning("{0}", limit.DescribeFull(root.Kv.Stats));
+            return;
         }
 
-        var isRaised = root.Alarms.Contains(_setup.Member.Status.Self, AlarmType.Nospace);
-        if (!isRaised && changes.Any(static change => !change.IsTombstone))
+        var (isRaised, isWanted) = (root.Alarms.HasNoMemory, _memoryAlarm.IsWanted(root));
+        if (!isRaised && !isWanted)
         {
-            _setup.RaiseNoSpace();
+            return;
+        }
+
+        var needsChange = isRaised != isWanted && (isWanted || mayClear);
+        if (needsChange && _changingAlarm.IsCompleted && _memoryAlarm.IsDecidedHere(root))
+        {
+            _changingAlarm = _setup.SetMemoryAlarm(isWanted);
+        }
+
+        if (!Timers.IsTimerActive(nameof(MemoryCheckDue)))     // a proposal may be lost, and members connect without a log entry
+        {
+            Timers.StartSingleTimer(nameof(MemoryCheckDue), new MemoryCheckDue(), _memoryInterval);
         }
     }
+
+    private void ReceiveMemoryChecks() => Receive<MemoryCheckDue>(_ => CheckMemoryAlarm(_machine.Root, mayClear: true));
+
+    private sealed record MemoryCheckDue;
 }

@@ -33,10 +33,13 @@ internal sealed partial class StoreActor
     {
         Receive<Installed>(FinishInstall);
         Receive<InstallFailed>(static failed =>
-            throw failed.Cause as NewerDataException
-                ?? (Exception)new IOException($"A leader's snapshot cannot be loaded: {failed.Cause.Message}", failed.Cause));
+        {
+            var explainsItself = failed.Cause is NewerDataException or KeysDoNotFitException;
+            throw explainsItself ? failed.Cause : new IOException($"A leader's snapshot cannot be loaded: {failed.Cause.Message}", failed.Cause);
+        });
         Receive<StoreCommand>(_ => Stash.Stash());
         ReceiveHashes();
+        ReceiveMemoryChecks();
     }
 
     /// <summary>Builds the state of a snapshot beside the current one, so that readers are served meanwhile and this thread stays available to Raft.</summary>
@@ -59,7 +62,13 @@ internal sealed partial class StoreActor
                 using var undisturbed = staged is null ? NoGcScope.Begin(reader.Bytes) : null;
                 var fresh = machine.CreateEmpty(staged);
                 var values = staged is null ? snapshots.Checkpoints?.KeepValuesIn(reader.Name, reader.Bytes) : null;
-                fresh.Restore(new BoltBucketSource(reader), install.Meta, executor, values);
+                var source = new BoltBucketSource(reader);
+                if (staged is null)
+                {
+                    _setup.Limits.Keys.CheckLoad(source, reader.Bytes, () => EtcdSchema.CountKeys(source, values), machine.Root.Kv.Stats.KeyMemoryBytes);
+                }
+
+                fresh.Restore(source, install.Meta, executor, values);
                 return new Installed(fresh);
             },
             CancellationToken.None).PipeTo(Self, failure: static cause => new InstallFailed(cause));
@@ -75,6 +84,7 @@ internal sealed partial class StoreActor
         CheckRetainedMemory(default);                          // the new state shares nothing with the old one
         _setup.Member.PublishedState.Publish(root);
         _setup.Member.Status.PublishApplied(root.AppliedIndex);
+        _alarmMetrics.Show(root.Alarms);
         _watchHub.Replaced(root);
         foreach (var listener in _setup.Member.ModuleListeners.Current)
         {

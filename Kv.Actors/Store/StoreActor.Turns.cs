@@ -28,6 +28,7 @@ internal sealed partial class StoreActor
         });
         Receive<StoreCommand>(_ => Stash.Stash());
         ReceiveHashes();
+        ReceiveMemoryChecks();
     }
 
     /// <summary>Ends this turn. The rest of the batch, which may be empty, comes back as a message.</summary>

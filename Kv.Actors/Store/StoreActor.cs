@@ -48,6 +48,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         _watchHub = new WatchHubFeed(setup.WatchHub.Tell);
         _times = new ApplyDurationMetrics(setup.Shared.Metrics);
         _alarmMetrics = new AlarmMetrics(setup.Shared.Metrics);
+        _memoryAlarm = new MemoryAlarm(setup.Member, setup.Limits.Keys, line => _log.Warning("{0}", line));
         _collector = GCSettings.IsServerGC ? null : IdleCollector.OfProcess(setup.Shared.Clock);      // server GC schedules its own collections
         _compaction = new CompactionRun(setup.Limits.CompactStepRecords, setup.Shared.Clock, setup.Shared.Metrics);
         Become(Applying);
@@ -57,6 +58,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     {
         Receive<StoreCommand>(command => Dispatch(command, Sender));
         ReceiveHashes();
+        ReceiveMemoryChecks();
     }
 
     private void Dispatch(StoreCommand command, IActorRef from)
@@ -191,6 +193,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
                     lap = _setup.Shared.Clock.GetTimestamp();  // not charged to the next request
                 }
 
+                CheckCapacity(entry.Index);
                 var isOutOfTime = !_isRecovery && _spent + _setup.Shared.Clock.GetElapsedTime(started, lap) >= _setup.Limits.ApplyTurn;
                 endsTurn = isOutOfTime || _setup.Limits.PublishesEachWrite;
             }
@@ -354,7 +357,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         _alarmMetrics.Show(root.Alarms);
         var fresh = _machine.Store.TakeChanges();
         _watchHub.Published(root, fresh);
-        CheckKeyMemory(root, fresh);
+        CheckMemoryAlarm(root);
         return fresh.Count;
     }
 

@@ -21,6 +21,9 @@ internal sealed record StoreActorSetup(MemberState Member, SharedServices Shared
     /// <summary>Raises the alarm that this member's quota is used up.</summary>
     public required Action RaiseNoSpace { get; init; }
 
+    /// <summary>Raises (true) or clears the alarm for memory. Only a store with a limit for keys needs it.</summary>
+    public Func<bool, Task> SetMemoryAlarm { get; init; } = static _ => Task.CompletedTask;
+
     /// <summary>Receives the tokens of applied logins; null where logins are not used.</summary>
     public SimpleTokens? Tokens { get; init; }
 }

@@ -1,3 +1,5 @@
+using Kv.Actors.State;
+
 namespace Kv.Actors.Replication;
 
 /// <summary>The time and size limits of a <see cref="StoreActor"/>.</summary>
@@ -10,8 +12,8 @@ internal sealed record StoreLimits(int CompactStepRecords, TimeSpan CompactPause
     /// <summary>Whether each write is published by itself. A salvage needs that, because the next write may need a lost value and stop the node.</summary>
     public bool PublishesEachWrite { get; init; }
 
-    /// <summary>This member's limit for the memory of keys. See <see cref="State.KeyMemoryLimit"/>.</summary>
-    public long KeyMemoryBytes { get; init; } = long.MaxValue;
+    /// <summary>This member's memory for keys.</summary>
+    public KeyCapacity Keys { get; init; } = KeyCapacity.Unlimited;
 
     /// <summary>The memory of the values that are not read from files.</summary>
     public long ValueMemoryBytes { get; init; } = long.MaxValue;

@@ -16,6 +16,7 @@ internal sealed class TenantHistory
     private readonly TenantQuotas _quotas;
     private readonly HistoryClaims _claims;
     private readonly FullTenants _full;
+    private readonly EarlyCompaction _early = new();           // only for MaintainAsync, which has one caller
 
     public TenantHistory(RunningCore node, TenantQuotas quotas)
     {
@@ -62,10 +63,18 @@ internal sealed class TenantHistory
     {
         var (root, raft) = (Root, _node.Setup.Member.Status.Raft);
         var isUnclaimed = OldestClaim() is null && !root.Tenants.IsEmpty;
+        var early = FindEarlyCompaction(root);
         if (raft.IsLeader && root.AppliedTerm == raft.Term && !root.Alarms.HasCorrupt)     // before that, it may not know all tenants
         {
             var needsSpace = isUnclaimed && await ScanAsync(() => _full.NeedsCompaction(root)).ConfigureAwait(false);
-            await CompactAsync(_claims.NextCompaction(Root, Now, needsSpace), raft.Term).ConfigureAwait(false);
+            var target = _claims.NextCompaction(Root, Now, needsSpace);
+            if (early is not null && early.Revision > (target?.Revision ?? 0))
+            {
+                _node.Logger(nameof(TenantHistory)).Warning(EarlyCompaction.Warning, [("revision", early.Revision)]);
+                target = early;
+            }
+
+            await CompactAsync(target, raft.Term).ConfigureAwait(false);
         }
 
         return await FindFullAsync().ConfigureAwait(false);
@@ -77,6 +86,13 @@ internal sealed class TenantHistory
         var root = Root;
         var mayBeFull = _quotas.HeldByOthers.Count > 0 || root.Tenants.All.Any(root.TenantSpace.IsFull);
         return mayBeFull ? await ScanAsync(FindFull).ConfigureAwait(false) : [];
+    }
+
+    private HistoryClaim? FindEarlyCompaction(StoreRoot root)
+    {
+        var settings = _node.Setup.Settings;
+        var limit = KeyMemoryLimit.Of(root.Members, _node.Setup.Member.Status.Self, settings.KeyMemoryBytes);
+        return settings.CompactsEarly && _early.Decide(root, limit, Now) is { } revision ? _claims.ShortenedTo(revision, root, Now) : null;
     }
 
     private Task<T> ScanAsync<T>(Func<T> scan) => _node.Setup.Shared.Executor.Run("tenant space", scan, CancellationToken.None);

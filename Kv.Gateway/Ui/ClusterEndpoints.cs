@@ -248,17 +248,27 @@ internal sealed class ClusterEndpoints
     private static void Write(Utf8JsonWriter json, AlarmMember alarm, long revision)
     {
         var member = new NodeId(alarm.MemberID).ToString();
-        var (name, advice, command) = alarm.Alarm == AlarmType.Nospace
-            ? (
+
+        // A repeated compaction fails, which must not prevent the next command.
+        var freeSpace = $"etcdctl compact --physical --command-timeout=10m {revision}; etcdctl alarm disarm";
+        var (name, advice, command) = alarm.Alarm switch
+        {
+            AlarmType.Nospace when alarm.MemberID == AlarmSet.MemoryId.Value => (
+                "NOSPACE",
+                "The keys have filled their memory, and writes fail. Compact the history. If that is not enough, delete keys first, "
+                    + "or give the members more memory. The alarm clears itself when there is room.",
+                freeSpace),
+            AlarmType.Nospace => (
                 "NOSPACE",
                 "The store has reached its quota, and writes fail. Compact the history, then clear the alarm. If it comes back at once, "
                     + "delete keys or raise --quota-backend-bytes.",
-                $"etcdctl compact {revision} && etcdctl alarm disarm")
-            : (
+                freeSpace),
+            _ => (
                 "CORRUPT",
                 "The data of this member differ from the others', and writes fail. Remove the member, clear the alarm, "
                     + "and add the member again with an empty data directory.",
-                $"etcdctl member remove {member} && etcdctl alarm disarm");
+                $"etcdctl member remove {member} && etcdctl alarm disarm"),
+        };
         json.WriteStartObject();
         json.WriteString("member", member);
         json.WriteString("name", name);

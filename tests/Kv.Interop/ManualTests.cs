@@ -29,6 +29,7 @@ public sealed partial class ManualTests
                 Manual.Commands("operating/backups.md", "Save a snapshot").Single(),
                 RestoreCommand.Match(Page("restore.md")).Value,
                 Manual.Commands("operating/recovery.md", "The store is full").Single(),
+                Manual.Commands("operating/recovery.md", "The store is full").Single(),    // it can be repeated
                 "etcdctl put large small",
             ]);
         Assert.EndsWith("OK\n", printed, StringComparison.Ordinal);

@@ -38,6 +38,12 @@ public sealed class TakeoverTests : IDisposable
              "--initial-advertise-peer-urls", $"http://127.0.0.1:{_peer}", "--initial-cluster-token", "moved"], variables: Api3)).Succeeded();
         var before = Digest(Path.Combine(Data, "member"));
 
+        var small = Path.Combine(_scratch, "small.conf");
+        await File.WriteAllTextAsync(small, "kv.store.key-memory-bytes = 100");
+        var refused = await RunOursAsync("--name=m1", $"--hocon={small}");
+        Assert.Contains("cannot be taken over: this member has too little memory", refused.Output + refused.Error, StringComparison.Ordinal);
+        Assert.Equal(before, Digest(Path.Combine(Data, "member")));
+
         using (var ours = await StartOursAsync("--name=m1", "--initial-cluster-token=another"))        // as in etcd, the directory has the ids
         {
             Assert.Contains("took over an etcd data directory", ours.Log, StringComparison.Ordinal);

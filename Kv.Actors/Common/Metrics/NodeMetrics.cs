@@ -377,7 +377,7 @@ public sealed class NodeMetrics
 
         EventBytes = registry.Gauge("kvactors_events_bytes", "Size of the events and snapshots of persistent actors, in bytes.");
         KeyMemoryBytes = registry.Gauge("kvactors_key_memory_bytes", "Estimated memory of the keys and their versions, in bytes.");
-        KeyMemoryLimitBytes = registry.Gauge("kvactors_key_memory_limit_bytes", "Memory of the keys that raises the NOSPACE alarm, in bytes.");
+        KeyMemoryLimitBytes = registry.Gauge("kvactors_key_memory_limit_bytes", "The cluster's limit for keys, or this member's if lower, in bytes.");
         EventQuotaBytes = registry.Gauge("kvactors_events_quota_bytes", "Quota of the events and snapshots of persistent actors, in bytes.");
 
         // Disk

@@ -18,6 +18,9 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>Keys and their versions. The share nears a third on large machines, where the buffers no longer grow.</summary>
     public long KeyBytes => Math.Max(HeapBytes / 4, (HeapBytes - (192 * MiB)) / 3);
 
+    /// <summary>The most keys and versions with which a member still runs, although it accepts no more.</summary>
+    public long MaxKeyBytes => (HeapBytes / 4 * 3) - ValueBytes;
+
     public long ValueBytes => Part(12, most: 128 * MiB);
 
     /// <summary>The newest log entries: those since the last checkpoint, those for lagging followers, and those read ahead at a start.</summary>
@@ -54,6 +57,14 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     public int Leases => OnePer(8 * KiB);
 
     public int WaitingWrites => Math.Min(OnePer(32 * KiB), 100_000);
+
+    /// <summary>Returns a container's memory limit in MiB with which <see cref="KeyBytes"/> is at least so large, in either build of the program.</summary>
+    public static long MebibytesForKeys(long keyBytes)
+    {
+        var keys = (keyBytes / MiB) + 1;
+        var heap = Math.Min(keys * 4, (keys * 3) + 192);
+        return heap + Math.Max((heap / 3) + 1, 96);
+    }
 
     private long Part(int divisor, long most) => Math.Min(HeapBytes / divisor, most);
 

@@ -5,11 +5,15 @@ using Kv.Actors.Protos.Etcdserverpb;
 namespace Kv.Actors.Membership;
 
 /// <summary>The active alarms by member and kind. Immutable: raising or clearing one gives a new set.</summary>
-/// <remarks>Source: docs/reference/semantics/membership.md §6. Any member id is allowed, including 0. Alarms are never cleared automatically.</remarks>
+/// <remarks>Source: docs/reference/semantics/membership.md §6. Any member id is allowed, including 0.</remarks>
 public sealed class AlarmSet
 {
     /// <summary>No alarm.</summary>
     public static readonly AlarmSet Empty = new(ImmutableSortedSet<(ulong, int)>.Empty);
+
+    /// <summary>The member id of the NOSPACE alarm for memory, which clears itself: "memory" in ASCII.</summary>
+    /// <remarks>The id separates it from the alarms of quotas and operators, in a form that all releases store and that etcdctl disarms.</remarks>
+    internal static readonly NodeId MemoryId = new(0x6d656d6f7279);
 
     private readonly ImmutableSortedSet<(ulong Member, int Kind)> _raised;
 
@@ -25,6 +29,9 @@ public sealed class AlarmSet
 
     /// <summary>Whether a member's data is corrupt, so that every write is refused.</summary>
     public bool HasCorrupt { get; }
+
+    /// <summary>Whether the alarm of <see cref="MemoryId"/> is raised.</summary>
+    internal bool HasNoMemory => HasNoSpace && Contains(MemoryId, AlarmType.Nospace);
 
     /// <summary>Number of active alarms.</summary>
     public int Count => _raised.Count;

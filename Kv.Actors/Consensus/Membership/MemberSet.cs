@@ -20,8 +20,15 @@ public sealed record ClusterMember(
     /// <summary>The newest data version that the member's program supports: <see cref="Apply.DataVersion"/>.</summary>
     public int DataVersion { get; init; } = 1;
 
+    /// <summary><see cref="KeyMemoryBytes"/> as it is published and stored: positive from a member of 0.3.0, negated from later ones.</summary>
+    /// <remarks>0.3.0 stops the cluster's writes at the lowest positive number, even a learner's. It stores a negative one, but ignores it.</remarks>
+    internal long PublishedKeyMemory { get; init; }
+
     /// <summary>The limit for the memory of keys that the member has last published; 0 if it has published none.</summary>
-    internal long KeyMemoryBytes { get; init; }
+    internal long KeyMemoryBytes => Math.Abs(PublishedKeyMemory);
+
+    /// <summary>Whether the member's release raises and clears the alarm for memory when it leads.</summary>
+    internal bool ManagesMemoryAlarm => PublishedKeyMemory < 0;
 
     /// <summary>Names the member in messages: <c>kv-1 (http://10.0.0.1:2380, id 8211f1d0f64f3269)</c>.</summary>
     internal string Label => $"{(Name.Length > 0 ? Name : "unnamed")} ({(PeerUrls.IsDefaultOrEmpty ? "" : $"{string.Join(' ', PeerUrls)}, ")}id {Id})";
@@ -40,7 +47,7 @@ public sealed record ClusterMember(
         new(new NodeId(read.Id), read.Name ?? "", [.. read.PeerUrls ?? []], [.. read.ClientUrls ?? []], read.IsLearner ?? false)
         {
             DataVersion = read.DataVersion ?? 1,
-            KeyMemoryBytes = read.KeyMemoryBytes ?? 0,
+            PublishedKeyMemory = read.KeyMemoryBytes ?? 0,
         };
 
     internal MemberJson Record() => new(Id.Value, PeerUrls.IsDefault ? [] : PeerUrls)
@@ -49,7 +56,7 @@ public sealed record ClusterMember(
         Name = Name.Length == 0 ? null : Name,
         ClientUrls = ClientUrls.IsDefaultOrEmpty ? null : ClientUrls,
         DataVersion = DataVersion == 1 ? null : DataVersion,
-        KeyMemoryBytes = KeyMemoryBytes == 0 ? null : KeyMemoryBytes,
+        KeyMemoryBytes = PublishedKeyMemory == 0 ? null : PublishedKeyMemory,
     };
 }
 
@@ -68,7 +75,7 @@ public sealed class MemberSet
     {
         _members = members;
         _removed = removed;
-        ByKeyMemory = [.. members.Values.Where(static member => member.KeyMemoryBytes > 0).OrderBy(static member => member.KeyMemoryBytes)];
+        VotersByKeyMemory = [.. members.Values.Where(static member => !member.IsLearner).OrderByDescending(static member => member.KeyMemoryBytes)];
     }
 
     /// <summary>All members by ascending id.</summary>
@@ -80,8 +87,8 @@ public sealed class MemberSet
     /// <summary>Number of members, learners included.</summary>
     public int Count => _members.Count;
 
-    /// <summary>The members that have published a limit for the memory of keys, the smallest first.</summary>
-    internal ImmutableArray<ClusterMember> ByKeyMemory { get; }
+    /// <summary>The voters by their limit for the memory of keys, the largest first.</summary>
+    internal ImmutableArray<ClusterMember> VotersByKeyMemory { get; }
 
     /// <summary>The member with this id, or null.</summary>
     public ClusterMember? Find(NodeId id) => _members.GetValueOrDefault(id.Value);

@@ -201,7 +201,10 @@ internal sealed class IncomingSnapshot : IIncomingSnapshot
         return arrived;
     }
 
-    private IncrementalSnapshotLoader CreateLoader() => new(_snapshots.Checkpoints?.KeepValuesIn(_path, _aboutBytes));
+    private IncrementalSnapshotLoader CreateLoader() => new(_snapshots.Checkpoints?.KeepValuesIn(_path, _aboutBytes))
+    {
+        MaxKeyBytes = _snapshots.Checkpoints?.Segments.Limits.Keys.LimitBytes ?? long.MaxValue,
+    };
 
     private void Restart()
     {

@@ -9,13 +9,18 @@ using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
+using Kv.Actors.Tenants.Claims;
 
 namespace Kv.Actors.AutoCompaction;
 
-/// <summary>Runs <see cref="AutoCompactor"/> by a timer and proposes the compactions that it decides on.</summary>
+/// <summary>Runs <see cref="AutoCompactor"/> and <see cref="EarlyCompaction"/> by timers, and proposes the compactions that they decide on.</summary>
 internal sealed class AutoCompactActor : HandlerActor, IWithTimers
 {
+    private static readonly TimeSpan _memoryInterval = TimeSpan.FromSeconds(2);
+
     private readonly AutoCompactor _compactor;
+    private readonly EarlyCompaction _early = new();
+    private readonly KvSettings _settings;
     private readonly Proposer _proposer;
     private readonly NodeStatus _status;
     private readonly PublishedState _published;
@@ -26,12 +31,14 @@ internal sealed class AutoCompactActor : HandlerActor, IWithTimers
     public AutoCompactActor(KvSettings settings, Proposer proposer, NodeStatus status, PublishedState published, TimeProvider clock)
     {
         (_proposer, _status, _published, _clock) = (proposer, status, published, clock);
+        _settings = settings;
         var now = MonotonicTime.Now(clock);
         _compactor = settings.AutoCompactionRevisions > 0
             ? AutoCompactor.Revisions(settings.AutoCompactionRevisions, now)
             : AutoCompactor.Periodic(settings.AutoCompactionPeriod, now);
         Receive<Check>(_ => CheckNow());
         Receive<Compacted>(Done);
+        Receive<CheckMemory>(_ => CompactEarly());
     }
 
     /// <inheritdoc/>
@@ -42,6 +49,22 @@ internal sealed class AutoCompactActor : HandlerActor, IWithTimers
     {
         base.PreStart();
         CheckNow();
+        if (_settings.CompactsEarly)
+        {
+            Timers.StartPeriodicTimer(nameof(CheckMemory), new CheckMemory(), _memoryInterval);
+        }
+    }
+
+    /// <summary>Overrides the claims of tenants too. A failure needs no handling, because the next check finds the same work.</summary>
+    private void CompactEarly()
+    {
+        var (root, raft) = (_published.Current, _status.Raft);
+        var limit = KeyMemoryLimit.Of(root.Members, _status.Self, _settings.KeyMemoryBytes);
+        if (_early.Decide(root, limit, MonotonicTime.Now(_clock)) is { } revision && raft.IsLeader && root.AppliedTerm == raft.Term)
+        {
+            _log.Warning(EarlyCompaction.Warning, [("revision", revision), ("key-memory-bytes", root.Kv.Stats.KeyMemoryBytes), ("limit-bytes", limit.Bytes)]);
+            _ = _proposer.ProposeOwnAsync<CompactionResponse>(new InternalRaftRequest { Compaction = new() { Revision = revision } }, raft.Term);
+        }
     }
 
     private void CheckNow()
@@ -83,6 +106,8 @@ internal sealed class AutoCompactActor : HandlerActor, IWithTimers
     {
         public static readonly Check Instance = new();
     }
+
+    private sealed record CheckMemory;
 
     private sealed record Compacted(long Revision, KvError Error);
 }

@@ -1,4 +1,5 @@
 using Kv.Actors.ContinuousBackups;
+using Kv.Actors.Settings;
 
 namespace Kv.Actors.Bootstrap;
 
@@ -11,16 +12,16 @@ internal sealed class EarlyDownload
     private readonly CancellationTokenSource _abandon;
 
     /// <summary>Begins the download, unless the plan cannot be carried out on this member.</summary>
-    public EarlyDownload(RestorePlan plan, HostServices host, string dataDir)
+    public EarlyDownload(RestorePlan plan, HostServices host, KvSettings settings)
     {
         _restore = plan.Continuous ?? throw new ArgumentException($"{plan.Backup.Path} is not a continuous backup", nameof(plan));
         _abandon = CancellationTokenSource.CreateLinkedTokenSource(host.Stopping);
         Done = plan is { WhyNotHere: null, WhyOutdated: null }
-            ? _restore.RebuildAsync(host.Disk, ScratchDirectory.ForRestore(dataDir), _abandon.Token)
+            ? _restore.RebuildAsync(host.Disk, ScratchDirectory.ForRestore(settings.DataDir), settings.KeyCapacity, _abandon.Token)
             : Task.CompletedTask;
     }
 
-    /// <summary>Completes when the state is rebuilt, or fails as <see cref="ContinuousRestore.RebuildAsync"/> does.</summary>
+    /// <summary>Completes when the state is rebuilt, or fails as the rebuild of a <see cref="ContinuousRestore"/> does.</summary>
     public Task Done { get; }
 
     /// <summary>Stops the download if it still runs, and deletes its files. Its failure no longer matters.</summary>

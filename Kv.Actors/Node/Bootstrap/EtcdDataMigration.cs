@@ -73,8 +73,8 @@ internal static class EtcdDataMigration
             var last = wal.Entries.Count > 0 ? wal.Entries[^1] : new EtcdEntry(wal.SnapshotIndex, wal.SnapshotTerm, false, false);
             var index = Math.Max(1, Math.Max(last.Index, metadata.ConsistentIndex));
             var term = Math.Max(1, last.Term);
-            var checkpoint = InitialCheckpoint.Create(
-                source, identity, isRestored, index, term, wal.Term, InitialCheckpoint.LeaveLargeValuesIn(disk, database, reader.Bytes));
+            var keys = InitialKeys.InDatabase(disk, database, reader, settings.StoreFiles, discardsHistory: false);
+            var checkpoint = InitialCheckpoint.Create(source, identity, isRestored, index, term, wal.Term, keys);
             using var held = disk.Lock($"{path}/member/lock");     // another start of this service may have been faster
             if (!DataDirectory.IsEtcds(disk, path))
             {
@@ -88,7 +88,7 @@ internal static class EtcdDataMigration
             var root = checkpoint.Root;
             return new MigratedEtcdData(index, term, root.Kv.CurrentRevision, root.Kv.Stats.Keys, root.Leases.Count);
         }
-        catch (Exception unreadable) when (unreadable is DamagedFileException or InvalidDataException or JsonException)
+        catch (Exception unreadable) when (unreadable is DamagedFileException or InvalidDataException or JsonException or KeysDoNotFitException)
         {
             throw Refused(path, unreadable.Message);
         }

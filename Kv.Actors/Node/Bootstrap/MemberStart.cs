@@ -101,7 +101,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
                 break;
             case StartStep.ReadBackup:
                 _facts = _facts with { Backup = await FirstStart.ReadBackupAsync().ConfigureAwait(false) };
-                _download = _facts.Backup.Plan is { Continuous: not null } found ? new EarlyDownload(found, host, _settings.DataDir) : null;
+                _download = _facts.Backup.Plan is { Continuous: not null } found ? new EarlyDownload(found, host, _settings) : null;
                 break;
             case StartStep.WaitForOtherMembers:
                 var reply = await FirstStart.WaitForOtherMembersAsync(member!, _facts.Stored!.HasServed).ConfigureAwait(false);
@@ -180,7 +180,8 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
             }
         }
 
-        var restored = RestoredBackup.Read(disk, plan, LineageOrigin.RestoreAtStart, [], _settings.RestoreBumpsRevision ? 0 : null, host.Clock);
+        long? seenRevision = _settings.RestoreBumpsRevision ? 0 : null;
+        var restored = RestoredBackup.Read(disk, plan, LineageOrigin.RestoreAtStart, [], seenRevision, host.Clock, _settings.StoreFiles);
         RestoredBackup.Begin(disk, _directory);
         restored.Save(disk, _directory.SnapPath, host.Clock);
         await EndDownloadAsync().ConfigureAwait(false);

@@ -53,9 +53,10 @@ internal sealed class RestoredBackup
     /// <param name="replaced">Lineages that this member had.</param>
     /// <param name="seenRevision">The highest revision that this member has had; the new revision is higher. Null keeps the backup's revision.</param>
     /// <param name="clock">For the revision bump.</param>
-    /// <exception cref="InvalidDataException">The backup cannot be read; the message says why.</exception>
+    /// <param name="limits">This member's memory.</param>
+    /// <exception cref="InvalidDataException">The backup cannot be read, or does not fit; the message says why.</exception>
     public static RestoredBackup Read(
-        IDisk disk, RestorePlan plan, LineageOrigin origin, IReadOnlyList<Lineage> replaced, long? seenRevision, TimeProvider clock)
+        IDisk disk, RestorePlan plan, LineageOrigin origin, IReadOnlyList<Lineage> replaced, long? seenRevision, TimeProvider clock, StoreFileLimits limits)
     {
         var path = plan.Backup.Path;
         var initial = plan.Initial ?? throw new ArgumentException(plan.WhyNotHere, nameof(plan));
@@ -71,10 +72,11 @@ internal sealed class RestoredBackup
             using var reader = rebuilt?.OpenMetadata() ?? new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
             var source = new BoltBucketSource(reader);
             var index = Math.Max(1, EtcdSchema.ReadMetadata(source).ConsistentIndex);
-            var values = rebuilt is null ? InitialCheckpoint.LeaveLargeValuesIn(disk, path, reader.Bytes) : null;
-            checkpoint = InitialCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1, values, rebuilt);
+            var discardsHistory = seenRevision is not null;
+            var keys = rebuilt is null ? InitialKeys.InDatabase(disk, path, reader, limits, discardsHistory) : InitialKeys.Of(rebuilt, limits, discardsHistory);
+            checkpoint = InitialCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1, keys);
         }
-        catch (DamagedFileException unreadable)
+        catch (Exception unreadable) when (unreadable is DamagedFileException or KeysDoNotFitException)
         {
             throw new InvalidDataException($"{path} cannot be restored: {unreadable.Message}", unreadable);
         }

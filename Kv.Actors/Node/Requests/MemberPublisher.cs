@@ -13,7 +13,7 @@ internal static class MemberPublisher
     {
         var self = setup.Member.Status.Self.Value;
         var attributes = new MemberAttributes { MemberId = self, Name = setup.Settings.Name, DataVersion = DataVersion.Published };
-        attributes.KeyMemoryBytes = setup.Settings.KeyMemoryBytes;
+        attributes.KeyMemoryBytes = -setup.Settings.KeyMemoryBytes;        // see ClusterMember.PublishedKeyMemory
         attributes.ClientUrls.AddRange(setup.Settings.AdvertiseClientUrls);
         var error = await setup.Proposer.PublishAsync(() => new InternalRaftRequest { MemberAttributes = attributes }).ConfigureAwait(false);
         return error == KvError.None && setup.Member.PublishedState.Current.ClusterVersion != EtcdMetadata.Version

@@ -133,6 +133,11 @@ public sealed class MembershipService(
             return KvError.NotLeader;
         }
 
+        if (KeyMemoryLimit.ForbidsPromotion(published.Current, id))
+        {
+            return KvError.LearnerNotReady;                    // the learner logs how much memory it needs
+        }
+
         try
         {
             var progress = await dependencies.Progress(id).ConfigureAwait(false);

@@ -117,7 +117,12 @@ internal sealed class Proposer(
         var refusal = WriteAdmission.Check(request, root.Takeover, root.Alarms);
         var cost = WriteCost.Of(request);
         var lacksMemory = cost != default && KeyMemoryLimit.Of(root.Members, status.Self, KeyMemoryBytes).IsReachedBy(root.Kv.Stats);
-        if (refusal == KvError.None && (lacksMemory || WriteAdmission.IsOverQuota(cost, root.Kv.Stats, quotaBytes)))
+        if (refusal == KvError.None && lacksMemory)
+        {
+            return Refused<TResponse>(KvError.NoSpace);        // the store raises the alarm
+        }
+
+        if (refusal == KvError.None && WriteAdmission.IsOverQuota(cost, root.Kv.Stats, quotaBytes))
         {
             turn?.Dispose();
             return NoSpaceAsync<TResponse>();

@@ -7,6 +7,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Snapshots;
+using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
 using Kv.Actors.Watch;
 using Kv.Persistence.Checkpoint;
@@ -145,7 +146,7 @@ public sealed record KvSettings
     public required long ValueMemoryBytes { get; init; }
 
     /// <summary>The settings of checkpoints and values.</summary>
-    internal StoreFileLimits StoreFiles { get => field with { MemoryBytes = ValueMemoryBytes }; init; } = new();
+    internal StoreFileLimits StoreFiles { get => field with { MemoryBytes = ValueMemoryBytes, Keys = KeyCapacity }; init; } = new();
 
     /// <summary>Largest replicated request, bytes.</summary>
     public required int MaxRequestBytes { get; init; }
@@ -155,6 +156,9 @@ public sealed record KvSettings
 
     /// <summary>The memory of keys and their versions that raises the NOSPACE alarm.</summary>
     internal long KeyMemoryBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The states that this member has the memory for.</summary>
+    internal KeyCapacity KeyCapacity => KeyCapacity.Of(Memory, KeyMemoryBytes);
 
     /// <summary>Limit of the clients' connections, over all protocols.</summary>
     internal int MaxConnections { get; init; } = int.MaxValue;
@@ -243,6 +247,9 @@ public sealed record KvSettings
 
     /// <summary>Revisions that auto-compaction keeps; 0 when it is off or keeps a span of time.</summary>
     public required long AutoCompactionRevisions { get; init; }
+
+    /// <summary>Whether a retention is shortened when the keys run short of memory.</summary>
+    internal bool CompactsEarly { get; init; }
 
     /// <summary>Whether users of the web UI (<c>/ui/</c>) may make changes.</summary>
     public bool UiWrites { get; init; } = true;
@@ -417,6 +424,7 @@ public sealed record KvSettings
             }.Validate(),
             AutoCompactionPeriod = mode == "periodic" ? Hours(config, "kv.compaction.auto-retention") : TimeSpan.Zero,
             AutoCompactionRevisions = mode == "revision" ? Whole(config, "kv.compaction.auto-retention") : 0,
+            CompactsEarly = Switch(config, "kv.compaction.early"),
             Watch = new WatchLimits
             {
                 QueueResponses = AtLeast(config, "kv.watch.queue-responses", 1),

@@ -215,7 +215,7 @@ internal sealed partial class StateMachine
             InternalRaftRequest.BodyOneofCase.ClusterVersionSet => request.ClusterVersionSet.Version == _clusterVersion,
             InternalRaftRequest.BodyOneofCase.MemberAttributes => _members.Find(new NodeId(request.MemberAttributes.MemberId)) is { } member
                 && member.Name == request.MemberAttributes.Name && member.DataVersion == VersionOf(request.MemberAttributes)
-                && member.KeyMemoryBytes == request.MemberAttributes.KeyMemoryBytes
+                && member.PublishedKeyMemory == request.MemberAttributes.KeyMemoryBytes
                 && member.ClientUrls.SequenceEqual(request.MemberAttributes.ClientUrls),
             _ => false,
         };
@@ -410,7 +410,7 @@ internal sealed partial class StateMachine
                 Name = attributes.Name,
                 ClientUrls = [.. attributes.ClientUrls],
                 DataVersion = VersionOf(attributes),
-                KeyMemoryBytes = attributes.KeyMemoryBytes,
+                PublishedKeyMemory = attributes.KeyMemoryBytes,
             });
             _dataVersion = DataVersion.Next(_dataVersion, _members);
         }

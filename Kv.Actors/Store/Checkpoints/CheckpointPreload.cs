@@ -35,8 +35,10 @@ internal sealed class CheckpointPreload
     /// <param name="persistenceId">The persistence id of the state.</param>
     /// <param name="values">Decides whether the values stay in the file.</param>
     /// <param name="executor">Runs the load.</param>
+    /// <param name="maxKeyBytes">See <see cref="IncrementalSnapshotLoader.MaxKeyBytes"/>.</param>
     /// <returns>Null if there is no checkpoint, if it is small, or if no thread is available.</returns>
-    public static CheckpointPreload? Begin(IDisk disk, string directory, string persistenceId, ValuePlacement values, BackgroundExecutor executor)
+    public static CheckpointPreload? Begin(
+        IDisk disk, string directory, string persistenceId, ValuePlacement values, BackgroundExecutor executor, long maxKeyBytes = long.MaxValue)
     {
         if (!executor.HasThreads)
         {
@@ -49,7 +51,7 @@ internal sealed class CheckpointPreload
             return null;
         }
 
-        var loaded = executor.Run("checkpoint load", () => Load(disk, newest.Path, values), CancellationToken.None);
+        var loaded = executor.Run("checkpoint load", () => Load(disk, newest.Path, values, maxKeyBytes), CancellationToken.None);
         return new CheckpointPreload(newest.Path, loaded);
     }
 
@@ -87,14 +89,14 @@ internal sealed class CheckpointPreload
         }
     }
 
-    private static IncrementalSnapshotLoader? Load(IDisk disk, string path, ValuePlacement values)
+    private static IncrementalSnapshotLoader? Load(IDisk disk, string path, ValuePlacement values, long maxKeyBytes)
     {
         try
         {
             using var file = disk.Open(path, DiskOpen.Read);
             var end = file.Length - CheckpointFile.TrailerBytes;
             using var undisturbed = NoGcScope.Begin(end);
-            var loader = new IncrementalSnapshotLoader(values.Open(path, end));
+            var loader = new IncrementalSnapshotLoader(values.Open(path, end)) { MaxKeyBytes = maxKeyBytes };
             var piece = new byte[PieceBytes];
             for (long at = SnapshotFile.HeadBytes; at < end && !loader.IsInvalid;)
             {

@@ -28,7 +28,7 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
         _directory = directory;
         _persistenceId = persistenceId;
         var values = new ValuePlacement(disk, limits.MemoryBytes);
-        _format1 = new BoltCheckpointStore(disk, directory, persistenceId, values);
+        _format1 = new BoltCheckpointStore(disk, directory, persistenceId, values, limits.Keys);
         Segments = new SegmentStore(new SegmentDirectory(disk, directory), persistenceId, limits, values);
         values.LogReader = file => new StoredValues(file, Segments);
     }
@@ -144,7 +144,7 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
     /// <inheritdoc/>
     public StateMachine LoadSegments(BoltReader manifest, SnapshotMeta meta, StateMachine empty)
     {
-        var loaded = SegmentLoader.Load(Segments, manifest);
+        var loaded = SegmentLoader.Load(Segments, manifest, empty.Root.Kv.Stats.KeyMemoryBytes);
         if (loaded.Damage is [var first, ..])
         {
             throw first;

@@ -25,6 +25,7 @@ internal sealed class IncrementalSnapshotLoader
     private readonly MvccStore _store = new();
     private readonly ValuesInFile? _file;
     private readonly IValueKeeper _values;
+    private long _keyBytes;                                    // as if all keys differed
 
     /// <summary>Creates an empty loader.</summary>
     /// <param name="file">The file that each chunk is written to before it is loaded, if the values stay there; null to copy them into memory.</param>
@@ -35,7 +36,10 @@ internal sealed class IncrementalSnapshotLoader
         _store.BeginRestore();
     }
 
-    /// <summary>Whether the loaded content is unusable, because the chunks did not have the expected form.</summary>
+    /// <summary>The memory of keys at which the loader gives up. The usual load then checks whether they fit.</summary>
+    public long MaxKeyBytes { get; init; } = long.MaxValue;
+
+    /// <summary>Whether the loaded content is unusable, because the chunks did not have the expected form or had too many keys.</summary>
     public bool IsInvalid { get; private set; }
 
     /// <summary>
@@ -57,6 +61,12 @@ internal sealed class IncrementalSnapshotLoader
         catch (InvalidDataException)
         {
             IsInvalid = true;                                   // the error is reported when the complete file is opened
+        }
+
+        if (_keyBytes > MaxKeyBytes)
+        {
+            IsInvalid = true;
+            _store.BeginRestore();                              // frees the keys
         }
     }
 
@@ -92,6 +102,7 @@ internal sealed class IncrementalSnapshotLoader
             }
 
             _store.Restore(version);
+            _keyBytes += KeyMemory.OfSlot(version) + KeyMemory.OfVersion(version);
         }
 
         _leaves.Add(leaf.Id);

@@ -19,10 +19,12 @@ internal static class SegmentLoader
 {
     /// <summary>Loads the keys, on any thread. O(live records).</summary>
     /// <exception cref="DamagedFileException">A segment is missing, or its index is damaged.</exception>
-    public static LoadedSegments Load(SegmentStore store, BoltReader manifest)
+    /// <exception cref="KeysDoNotFitException">The keys do not fit beside <paramref name="heldBytes"/> of other keys.</exception>
+    public static LoadedSegments Load(SegmentStore store, BoltReader manifest, long heldBytes = 0)
     {
         var segments = SegmentManifest.Read(manifest);
         var saved = new SavedSegments(segments, segments is [.., var last] ? SavedSegments.RevisionOf(last.Last) : default, RemovalCount: 0);
+        store.Limits.Keys.CheckLoad(new BoltBucketSource(manifest), saved.LiveWeight, () => Count(store, segments), heldBytes);
         var memory = saved.LiveWeight <= store.Limits.MemoryBytes ? new ValueSegments() : null;
         var keys = new MvccStore();
         var reader = new SegmentReader();
@@ -56,6 +58,24 @@ internal static class SegmentLoader
             HasRewritesLeft = store.Planner.Choose(segments, 0).Count > 0,
         };
         return new LoadedSegments(keys, saved, damage);
+    }
+
+    private static KeyCensus Count(SegmentStore store, IEnumerable<SegmentInfo> segments)
+    {
+        var census = new KeyCensus();
+        var reader = new SegmentReader();
+        foreach (var segment in segments)
+        {
+            using var file = store.Files.Open(segment);
+            reader.Begin(file, segment);
+            while (reader.MoveNext())
+            {
+                var fields = reader.Fields;
+                census.Add(reader.Key, fields.ValueLength, new LeaseId(fields.Lease), isTombstone: fields.Version == 0);
+            }
+        }
+
+        return census;
     }
 
     private static KeyVersion Read(SegmentReader reader, ValueSegments? memory, ValueFile? values)

@@ -1,4 +1,4 @@
-using Kv.Actors.Model;
+using Kv.Actors.State;
 
 namespace Kv.Actors.Snapshots;
 
@@ -8,8 +8,11 @@ internal sealed record StoreFileLimits
     /// <summary>The size of the values that stay in memory; by default all of them.</summary>
     public long MemoryBytes { get; init; } = 1L << 60;
 
+    /// <summary>The memory for the keys of a checkpoint or snapshot.</summary>
+    public KeyCapacity Keys { get; init; } = KeyCapacity.Unlimited;
+
     /// <summary>The target size of a segment.</summary>
-    public long SegmentBytes { get; init; } = MemoryBudget.OfProcess.LogBytes;
+    public long SegmentBytes { get; init; } = 64 << 20;
 
     /// <summary>The average rate at which segments are rewritten while clients write less than that.</summary>
     public long RewriteBytesPerSecond { get; init; } = 32 << 20;

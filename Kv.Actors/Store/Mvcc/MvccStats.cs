@@ -32,8 +32,11 @@ public readonly record struct MvccStats(long Keys, long Records, long RecordByte
     /// <summary>The number of leases, which count in all sizes except <see cref="RecordBytes"/>.</summary>
     internal long Leases { get; init; }
 
-    /// <summary>The sum of <see cref="KeyMemory.Of"/> over all records.</summary>
+    /// <summary>The memory of all keys and versions, as <see cref="KeyMemory"/> estimates it.</summary>
     internal long KeyMemoryBytes { get; init; }
+
+    /// <summary>The part of <see cref="KeyMemoryBytes"/> taken by deleted keys of which a compaction has left only the tombstone.</summary>
+    internal long LoneTombstoneBytes { get; init; }
 
     /// <summary>Returns the <see cref="RecordBytes"/> that fit into a size.</summary>
     internal static long RecordBytesWithin(long sizeBytes) => Math.Max(0, sizeBytes - ((EmptyPages + MaxFreePages) * PageBytes)) / 17 * 16;

@@ -2,7 +2,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Mvcc;
 
-/// <content>Counts the bytes that quotas apply to.</content>
+/// <content>Counts the bytes that quotas and the limit of memory apply to.</content>
 public sealed partial class MvccStore
 {
     private KeyRangeMap<KeyAccount>? _accounts;
@@ -37,7 +37,11 @@ public sealed partial class MvccStore
     internal KeyAccount Measure(IReadOnlyList<KeyRange> ranges)
     {
         var account = new KeyAccount(ranges);
-        account.Add(ranges.Sum(range => BytesIn(_tree.Root, range, compactedTo: 0)));
+        foreach (var range in ranges)
+        {
+            account.Add(BytesIn(_tree.Root, range, compactedTo: 0), MemoryIn(range));
+        }
+
         return account;
     }
 
@@ -55,11 +59,65 @@ public sealed partial class MvccStore
         _leases = leases;
     }
 
+    private long MemoryIn(KeyRange range)
+    {
+        var bytes = 0L;
+        var cursor = new KeyCursor(_tree.Root, range);
+        while (cursor.MoveNext())
+        {
+            bytes += KeyMemory.OfSlot(cursor.Slot) + KeyMemory.OfVersion(KeySlot.Newest(cursor.Slot));
+            if (cursor.Slot is KeyHistory versions)
+            {
+                for (var i = 0; i < versions.Count - 1; i++)
+                {
+                    bytes += KeyMemory.OfVersion(versions[i]);
+                }
+            }
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Counts a record that was added (1) or removed (-1).</summary>
+    private void Count(KeyVersion record, int sign)
+    {
+        var bytes = sign * (long)KvWire.BoltBytes(record);
+        var memory = sign * KeyMemory.OfVersion(record);
+        _records += sign;
+        _recordBytes += bytes;
+        _keyMemoryBytes += memory;
+        _eventBytes += PersistenceKeys.AccountOf(record.Key) == SpaceAccount.Store ? 0 : bytes;
+        _accounts?.Find(record.Key)?.Add(bytes, memory);
+    }
+
+    /// <summary>Counts the change of a key's slot. Null stands for a key that is not in the tree.</summary>
+    private void CountSlot(byte[] key, object? before, object? after)
+    {
+        var memory = 0L;
+        if (before is not null)
+        {
+            memory -= KeyMemory.OfSlot(before);
+            _loneTombstoneBytes -= KeyMemory.OfLoneTombstone(before);
+        }
+
+        if (after is not null)
+        {
+            memory += KeyMemory.OfSlot(after);
+            _loneTombstoneBytes += KeyMemory.OfLoneTombstone(after);
+        }
+
+        if (memory != 0)
+        {
+            _keyMemoryBytes += memory;
+            _accounts?.Find(key)?.Add(bytes: 0, memory);
+        }
+    }
+
     private void ClearAccounts()
     {
         foreach (var account in _accounts?.Values ?? [])
         {
-            account.Add(-account.Bytes);
+            account.Add(-account.Bytes, -account.MemoryBytes);
         }
     }
 }

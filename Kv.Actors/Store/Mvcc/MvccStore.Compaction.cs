@@ -104,7 +104,9 @@ public sealed partial class MvccStore
         _tree.Open(key);
         _tree.Unshare();
         _changed = true;
-        if (RemoveOldest(slot, superseded) is { } left)
+        var left = RemoveOldest(slot, superseded);
+        CountSlot(key, slot, left);
+        if (left is not null)
         {
             _tree.Replace(left, !KeySlot.Newest(left).IsTombstone);
         }

@@ -21,6 +21,8 @@ public sealed partial class MvccStore
     private long _recordBytes;
     private long _eventBytes;
     private long _keyMemoryBytes;
+    private long _loneTombstoneBytes;
+    private LoadedKeys? _loadedKeys;                           // only during a restore
     private bool _changed;
     private bool _isPartial;
     private volatile MvccRoot _root;
@@ -46,7 +48,13 @@ public sealed partial class MvccStore
     public Revision LastRecord => _history.Last;
 
     /// <summary>Counts and sizes, published or not. Writer only.</summary>
-    public MvccStats Stats => new(_tree.Root.Live, _records, _recordBytes) { EventBytes = _eventBytes, Leases = _leases, KeyMemoryBytes = _keyMemoryBytes };
+    public MvccStats Stats => new(_tree.Root.Live, _records, _recordBytes)
+    {
+        EventBytes = _eventBytes,
+        Leases = _leases,
+        KeyMemoryBytes = _keyMemoryBytes,
+        LoneTombstoneBytes = _loneTombstoneBytes,
+    };
 
     /// <summary>Whether a key exists, published or not. Writer only.</summary>
     internal bool Contains(ReadOnlySpan<byte> key) => _txn.Get(key) is not null;
@@ -127,6 +135,8 @@ public sealed partial class MvccStore
         (_removals, _removalCount, _hasNewRemovals) = (new RemovalLog(), 0, false);
         (_records, _recordBytes, _eventBytes, _current) = (0, 0, 0, 0);
         _keyMemoryBytes = 0;
+        _loneTombstoneBytes = 0;
+        _loadedKeys = null;
         ClearAccounts();
         IsRestoring = true;
     }
@@ -142,6 +152,11 @@ public sealed partial class MvccStore
         }
 
         Take(record);
+        if (_loadedKeys is not null || !record.IsCreate)       // until then, all keys differ
+        {
+            _loadedKeys ??= new LoadedKeys();
+            _loadedKeys.Share(_history.View);
+        }
     }
 
     /// <summary>
@@ -202,6 +217,7 @@ public sealed partial class MvccStore
     /// <returns>The published root. Its revision is the last record's or the compaction's, whichever is later.</returns>
     public MvccRoot EndRestore(long compactRevision)
     {
+        _loadedKeys = null;
         var all = _history.View;
         _current = Math.Max(Math.Max(1, _current), Math.Max(LastRecord.Main, compactRevision));
         (_compact, _finishedCompact) = (compactRevision, compactRevision);
@@ -231,6 +247,7 @@ public sealed partial class MvccStore
             if (RemoveOldest(slot, Superseded(slot, compactRevision)) is { } left)
             {
                 builder.Add(left);
+                CountSlot(KeySlot.Key(left), before: null, left);
             }
         }
 
@@ -248,7 +265,7 @@ public sealed partial class MvccStore
         if (slot is null)
         {
             var first = new KeyVersion(key, place, mod, mod.Main, 1, lease);
-            _tree.Insert(first, live: true);
+            Insert(first);
             Note(first);
             return null;
         }
@@ -258,7 +275,7 @@ public sealed partial class MvccStore
         var version = previous is null
             ? new KeyVersion(newest.Key, place, mod, mod.Main, 1, lease)
             : new KeyVersion(newest.Key, place, mod, previous.CreateRevision, previous.Version + 1, lease);
-        _tree.Replace(KeySlot.With(slot, version), live: true);
+        Extend(slot, version);
         Note(version);
         return previous;
     }
@@ -268,7 +285,7 @@ public sealed partial class MvccStore
     {
         var slot = _tree.Open(key) ?? throw new InvalidOperationException("deleted a key that is not there");
         var tombstone = KeyVersion.Tombstone(key, mod);
-        _tree.Replace(KeySlot.With(slot, tombstone), live: false);
+        Extend(slot, tombstone);
         Note(tombstone);
     }
 
@@ -278,12 +295,27 @@ public sealed partial class MvccStore
         if (_tree.Open(record.Key) is { } slot)
         {
             record.ShareKey(KeySlot.Key(slot));
-            _tree.Replace(KeySlot.With(slot, record), !record.IsTombstone);
+            Extend(slot, record);
         }
         else
         {
-            _tree.Insert(record, !record.IsTombstone);
+            Insert(record);
         }
+    }
+
+    /// <summary>Adds the first version of the key that the tree has opened.</summary>
+    private void Insert(KeyVersion first)
+    {
+        _tree.Insert(first, !first.IsTombstone);
+        CountSlot(first.Key, before: null, first);
+    }
+
+    /// <summary>Adds a version to the slot that the tree has opened.</summary>
+    private void Extend(object slot, KeyVersion version)
+    {
+        var extended = KeySlot.With(slot, version);
+        _tree.Replace(extended, !version.IsTombstone);
+        CountSlot(version.Key, slot, extended);
     }
 
     private void Note(KeyVersion change)
@@ -292,15 +324,5 @@ public sealed partial class MvccStore
         _fresh.Add(change);
         Count(change, 1);
         _changed = true;
-    }
-
-    private void Count(KeyVersion record, int sign)
-    {
-        var bytes = sign * (long)KvWire.BoltBytes(record);
-        _records += sign;
-        _recordBytes += bytes;
-        _keyMemoryBytes += sign * KeyMemory.Of(record);
-        _eventBytes += PersistenceKeys.AccountOf(record.Key) == SpaceAccount.Store ? 0 : bytes;
-        _accounts?.Find(record.Key)?.Add(bytes);
     }
 }

@@ -1,3 +1,4 @@
+using Kv.Actors.Model;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.State;
@@ -13,8 +14,14 @@ public static class DatabaseHash
     public static uint Compute(StoreRoot root)
     {
         ArgumentNullException.ThrowIfNull(root);
+        return Compute(root, root.Kv.Records());
+    }
+
+    /// <summary>Computes the hash that a root would have with these records.</summary>
+    internal static uint Compute(StoreRoot root, IEnumerable<KeyVersion> records)
+    {
         var sink = new Sink();
-        EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), sink);
+        EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), sink, records);
         return sink.Hash;
     }
 

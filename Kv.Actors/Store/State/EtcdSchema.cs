@@ -300,7 +300,11 @@ public static class EtcdSchema
         return new LeaseInfo(new LeaseId(id), ttl, remaining) { Owner = owner };
     }
 
-    private static IEnumerable<KeyVersion> ReadKeys(IBucketSource source, ValuesInFile? file)
+    /// <summary>Computes the memory that a database's keys would take. It reads all records.</summary>
+    internal static KeyCensus CountKeys(IBucketSource source, ValuesInFile? file) => KeyCensus.Of(ReadKeys(source, file));
+
+    /// <summary>Enumerates the records in revision order. Their values stay in <paramref name="file"/>, or are copied if that is null.</summary>
+    internal static IEnumerable<KeyVersion> ReadKeys(IBucketSource source, ValuesInFile? file)
     {
         if (source.Open(KeyBucket) is not { } cursor)
         {

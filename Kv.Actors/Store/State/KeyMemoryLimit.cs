@@ -1,36 +1,95 @@
+using System.Globalization;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 
 namespace Kv.Actors.State;
 
-/// <summary>The limit for the memory of keys that is in force: the smallest of all members. A member that is down counts, so that it can return.</summary>
+/// <summary>The cluster's limit for the memory of keys: the highest that a majority of the voters has.</summary>
+/// <remarks>
+/// A smaller member stops by itself when the keys outgrow it (<see cref="KeyCapacity"/>). That must not cost the majority, so the alarm counts only the voters
+/// that are connected.
+/// <code>
+///  voters                 limit
+///  900, 900, 50           900
+///  900, 900 (down), 50     50 for the alarm
+///  900, 50                 50
+///  900, and a learner     900
+/// </code></remarks>
 /// <param name="Bytes">The limit.</param>
 /// <param name="Owner">The member whose limit it is; null for this member.</param>
 internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
 {
+    /// <summary>The alarm is cleared when this part of the limit is free, so that it does not return with the next write.</summary>
+    private const int FreePart = 64;
+
+    /// <summary>Finds the limit. If less than a majority is connected and has published a limit, the smallest of those decides.</summary>
     /// <param name="members">The members with their published limits.</param>
     /// <param name="self">This member, whose published limit may be that of an earlier run.</param>
     /// <param name="ownBytes">This member's setting.</param>
-    public static KeyMemoryLimit Of(MemberSet members, NodeId self, long ownBytes)
+    /// <param name="isConnected">Selects the other voters that count; null for all.</param>
+    public static KeyMemoryLimit Of(MemberSet members, NodeId self, long ownBytes, Func<NodeId, bool>? isConnected = null)
     {
-        foreach (var member in members.ByKeyMemory)
+        var voters = members.VotersByKeyMemory;
+        var own = new KeyMemoryLimit(ownBytes, Owner: null);
+        var majority = (voters.Length / 2) + 1;
+        var (withSelf, withoutSelf) = (own, own);              // the limits of the best majority with this member, and of the best without it
+        var (others, isVoter) = (0, false);
+        foreach (var voter in voters)
         {
-            if (member.Id != self && member.KeyMemoryBytes < ownBytes)
+            isVoter |= voter.Id == self;
+            if (voter.Id == self || others == majority || voter.KeyMemoryBytes == 0 || isConnected?.Invoke(voter.Id) == false)
             {
-                return new KeyMemoryLimit(member.KeyMemoryBytes, member);
+                continue;
+            }
+
+            others++;
+            withoutSelf = new KeyMemoryLimit(voter.KeyMemoryBytes, voter);
+            if (others < majority && withoutSelf.Bytes < ownBytes)
+            {
+                withSelf = withoutSelf;
             }
         }
 
-        return new KeyMemoryLimit(ownBytes, Owner: null);
+        var isOutvoted = others == majority && withoutSelf.Bytes > ownBytes;
+        return isVoter && !isOutvoted ? withSelf : withoutSelf;
     }
 
-    public bool IsReachedBy(in MvccStats stats) => stats.KeyMemoryBytes >= Bytes;
+    /// <summary>Returns the limit under which a state was written; 0 if no voter has published one.</summary>
+    public static long PublishedIn(MemberSet members) => Of(members, self: default, ownBytes: 0).Bytes;
+
+    /// <summary>Whether promoting a learner would lower the limit to below the present keys, and so stop the cluster's writes.</summary>
+    public static bool ForbidsPromotion(StoreRoot root, NodeId learner)
+    {
+        if (root.Members.Find(learner) is not { } member)
+        {
+            return false;
+        }
+
+        var promoted = root.Members.With(member with { IsLearner = false });
+        var after = new KeyMemoryLimit(PublishedIn(promoted), Owner: null);
+        return after.Bytes < PublishedIn(root.Members) && after.IsReachedBy(root.Kv.Stats);
+    }
+
+    /// <summary>Returns the memory that counts against the limit.</summary>
+    /// <remarks>
+    /// A compaction keeps the tombstones of its own revision, and only a later write lets the next one remove them. They count half, and at most half of the
+    /// limit, so that this write is possible. They have that room, because they cannot be deleted again.
+    /// </remarks>
+    public long UsedBy(in MvccStats stats) => stats.KeyMemoryBytes - stats.LoneTombstoneBytes + (Math.Min(stats.LoneTombstoneBytes, Bytes) / 2);
+
+    public bool IsReachedBy(in MvccStats stats) => UsedBy(stats) >= Bytes;
+
+    /// <summary>Whether enough is free to clear the alarm.</summary>
+    public bool HasRoomBeside(in MvccStats stats) => UsedBy(stats) < Bytes - (Bytes / FreePart);
 
     /// <summary>Tells the operator that the keys have reached the limit, and what to do.</summary>
     public string DescribeFull(in MvccStats stats)
     {
-        var text = KeyMemory.DescribeFull(stats, Bytes);
-        return Owner is null ? text : $"{text}; this is the limit of member {Owner.Label}, which applies until that member has more memory or is removed";
+        var text = string.Create(
+            CultureInfo.InvariantCulture,
+            $"the keys do not fit into memory: {stats.Records} versions of {stats.Keys} keys take {stats.KeyMemoryBytes} of {Bytes} bytes "
+            + $"(kv.store.key-memory-bytes); delete keys and compact, or give the member more memory; the NOSPACE alarm then clears itself");
+        return Owner is null ? text : $"{text}; this is the limit of member {Owner.Label}, which the majority needs";
     }
 }

@@ -71,6 +71,20 @@ internal sealed class HistoryClaims(TimeSpan maxClaim, TimeSpan retention, long 
         return !root.Tenants.IsEmpty && target?.Revision > Math.Max(1, root.Kv.CompactRevision) ? target : null;
     }
 
+    /// <summary>Returns an early compaction, which overrides the tenants' <c>--history</c> but not their other claims; null for none.</summary>
+    /// <remarks>With an operator's retention there is none, because the early compaction for that retention overrides all claims.</remarks>
+    public HistoryClaim? ShortenedTo(long revision, StoreRoot root, MonotonicTime now)
+    {
+        if (OfOperator(now) is not null || root.Tenants.IsEmpty)
+        {
+            return null;
+        }
+
+        var others = root.Tenants.All.Where(static tenant => tenant.HistorySeconds == 0);
+        var allowed = others.Select(tenant => Of(tenant, root.Tenants, now)).Append(revision).Min();
+        return allowed > Math.Max(1, root.Kv.CompactRevision) ? new HistoryClaim(allowed, "recent watchers") : null;
+    }
+
     private HistoryClaim? OfOperator(MonotonicTime now)
     {
         if (retainedRevisions > 0)

@@ -51,6 +51,9 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Replacement disks by member name. They must be set before the members start.</summary>
     public Dictionary<string, IDisk> Disks { get; } = [];
 
+    /// <summary>The memory of members that do not have the process's, by name. It must be set before they start.</summary>
+    public Dictionary<string, MemoryBudget> Budgets { get; } = [];
+
     /// <summary>The objects at <see cref="MemoryObjectStore.Url"/>.</summary>
     public ConcurrentDictionary<string, byte[]> Bucket { get; init; } = new();
 
@@ -107,6 +110,7 @@ internal sealed class TestCluster : IAsyncDisposable
             {
                 Transport = Network.From(Url(name)),
                 Disk = Disks.GetValueOrDefault(name, _host.Disk),
+                Memory = Budgets.GetValueOrDefault(name, _host.Memory),
                 ReadStatefulSet = ReadStatefulSet,
                 OpenObjectStore = _ => StoreOf(name),
             };

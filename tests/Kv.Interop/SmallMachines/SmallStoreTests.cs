@@ -6,16 +6,15 @@ using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
 using Xunit;
+using static Kv.Interop.SmallMachines.FullStoreTests;
 
 namespace Kv.Interop.SmallMachines;
 
 /// <summary>Fills members that have 256 MiB.</summary>
 [Heavy]
-[SystemTier(Suite.Core)]
+[SystemTier(Suite.Operations)]
 public sealed class SmallStoreTests
 {
-    private const string Full = "the keys do not fit into memory";
-
     [InteropFact("memory-limit", "etcdctl")]
     public async Task A_store_of_150_MB_takes_updates_and_compactions_and_restarts()
     {
@@ -50,45 +49,27 @@ public sealed class SmallStoreTests
     }
 
     [InteropFact("memory-limit", "etcdctl")]
-    public async Task Too_many_keys_raise_an_alarm_and_the_member_restarts_deletes_and_recovers()
+    public async Task A_small_majority_sets_the_limit_and_loads_a_snapshot_beside_its_full_store()
     {
-        await using var member = new SmallMember();
-        await member.Server.LaunchAsync();
-        var keys = await FillAsync(member.Server);
-        await member.Server.LogHasAsync(Full);
-
-        await member.KillAndRestartAsync();
-        Assert.Contains(Full, await CtlAsync(member.Server, "endpoint", "status"), StringComparison.Ordinal);
-        Assert.Contains("NOSPACE", await CtlAsync(member.Server, "alarm", "list"), StringComparison.Ordinal);
-        await CtlAsync(member.Server, "alarm", "disarm");
-        Assert.Equal(keys, await FillAsync(member.Server));
-        Assert.Equal($"{keys}", await CtlAsync(member.Server, "del", "--prefix", StoreClient.Prefix));
-        await CtlAsync(member.Server, "defrag");
-
-        await member.KillAndRestartAsync();                    // with a tombstone for every key
-        using var client = new StoreClient(member.Server);
-        await client.CompactAsync();
-        await CtlAsync(member.Server, "alarm", "disarm");
-        await client.AssertServedAsync();
-    }
-
-    [InteropFact("memory-limit", "etcdctl")]
-    public async Task The_smallest_member_raises_the_alarm_and_loads_a_snapshot_beside_its_full_store()
-    {
+        using var otherLimit = new MemoryLimit(SmallMember.Mebibytes);
         using var limit = new MemoryLimit(SmallMember.Mebibytes);
         await using var cluster = await ProcessCluster.StartAsync(3, "--snapshot-catchup-entries=1");
         var leader = await cluster.LeaderAsync();
         var small = cluster.First(member => member != leader);
-        await small.KillAsync();
-        small.Launcher = limit.Launcher;
-        await small.LaunchAsync();
+        foreach (var follower in cluster.Where(member => member != leader))
+        {
+            await follower.KillAsync();
+            follower.Launcher = follower == small ? limit.Launcher : otherLimit.Launcher;
+            await follower.LaunchAsync();
+        }
+
         var keys = await FillAsync(leader);
         await small.LogHasAsync(Full);
 
         await small.KillAsync();
         await CtlAsync(leader, "alarm", "disarm");
-        Assert.Equal(keys, await FillAsync(leader));           // its limit also holds while it is down
-        Assert.Contains($"limit of member {small.Name} (", await CtlAsync(leader, "endpoint", "status"), StringComparison.Ordinal);
+        Assert.Equal(keys, await FillAsync(leader));
+        Assert.Contains("this is the limit of member ", await CtlAsync(leader, "endpoint", "status"), StringComparison.Ordinal);
         using var client = new StoreClient(leader);
         for (var number = 0; number < 100; number++)
         {
@@ -107,7 +88,7 @@ public sealed class SmallStoreTests
     [InteropFact("memory-limit", "etcdctl")]
     public async Task A_member_that_catches_up_with_many_updates_and_compactions_raises_no_alarm()
     {
-        const int Keys = 50_000, Rounds = 10;                  // together nearly twice the versions that fit
+        const int Keys = 50_000, Rounds = 20;                  // together nearly twice the versions that fit
         using var limit = new MemoryLimit(SmallMember.Mebibytes);
         await using var cluster = await ProcessCluster.StartAsync(3, "--snapshot-catchup-entries=10000");
         var leader = await cluster.LeaderAsync();
@@ -126,6 +107,7 @@ public sealed class SmallStoreTests
         await reader.AssertServedAsync();
         Assert.DoesNotContain("applied snapshot", small.Log, StringComparison.Ordinal);
         Assert.DoesNotContain(Full, small.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("too little memory", small.Log, StringComparison.Ordinal);
         Assert.Equal("", await CtlAsync(leader, "alarm", "list"));
         SmallMember.AssertSurvived(small);
     }
@@ -198,22 +180,5 @@ public sealed class SmallStoreTests
         await client.Keys.PutAsync(new PutRequest { Key = StoreClient.Key(0) });
         await client.CompactAsync();
         await FillAsync(server);
-    }
-
-    /// <summary>Puts keys until that is refused, and returns their number.</summary>
-    private static async Task<long> FillAsync(KvServer server)
-    {
-        using var client = new StoreClient(server);
-        var refused = await Assert.ThrowsAsync<RpcException>(() => client.PutAsync(keys: 2_000_000, valueBytes: 200, perTxn: 100));
-        Assert.Equal("etcdserver: mvcc: database space exceeded", refused.Status.Detail);
-        var counted = await client.CountAsync();
-        Assert.InRange(counted.Count, SmallMember.NearlyAllKeys, SmallMember.NearlyAllKeys + 100_000);
-        return counted.Count;
-    }
-
-    private static async Task<string> CtlAsync(KvServer server, params string[] arguments)
-    {
-        var result = await Command.RunAsync("etcdctl", [$"--endpoints={server.Endpoint}", "--command-timeout=60s", .. arguments]);
-        return result.Succeeded().Trim();
     }
 }

@@ -1,12 +1,13 @@
 using Kv.Actors.Backups;
 using Kv.Actors.Settings;
+using Kv.Actors.State;
 using Kv.Persistence.Io;
 using Kv.Persistence.Objects;
 using Kv.Persistence.Threading;
 
 namespace Kv.Actors.ContinuousBackups;
 
-/// <summary>The point of a continuous backup that a member restores. Finding it is cheap; the data is downloaded only by <see cref="RebuildAsync"/>.</summary>
+/// <summary>The point of a continuous backup that a member restores. Finding it is cheap; the data is downloaded only by <c>RebuildAsync</c>.</summary>
 internal sealed class ContinuousRestore : IDisposable
 {
     private readonly RestoreTarget _target;
@@ -39,7 +40,7 @@ internal sealed class ContinuousRestore : IDisposable
     /// <summary>Sentences that the operator should read.</summary>
     public IReadOnlyList<string> Warnings => _warnings;
 
-    /// <summary>The rebuilt state; null before <see cref="RebuildAsync"/>.</summary>
+    /// <summary>The rebuilt state; null before <c>RebuildAsync</c>.</summary>
     public RebuiltState? State { get; private set; }
 
     /// <summary>Whether a location holds a continuous backup, and not a file or a directory of scheduled backups.</summary>
@@ -118,11 +119,23 @@ internal sealed class ContinuousRestore : IDisposable
     /// <param name="directory">A scratch directory.</param>
     /// <exception cref="InvalidDataException">An object is unusable; the message names it, and the last point that can be restored.</exception>
     /// <exception cref="IOException">The store or the disk has failed, or the disk is too small.</exception>
-    public async Task<RebuiltState> RebuildAsync(IDisk disk, string directory, CancellationToken cancel)
+    public Task<RebuiltState> RebuildAsync(IDisk disk, string directory, CancellationToken cancel) =>
+        RebuildAsync(disk, directory, KeyCapacity.Unlimited, cancel);
+
+    /// <summary>Rebuilds the state for a member, and also throws <see cref="InvalidDataException"/> if its keys do not fit.</summary>
+    public async Task<RebuiltState> RebuildAsync(IDisk disk, string directory, KeyCapacity keys, CancellationToken cancel)
     {
         using var progress = _target.Timeline.Store is WaitingStore store ? new DownloadProgress(store) : null;
-        var restore = new TimelineRestore(disk, directory, _target) { Expects = bytes => progress?.Expect(bytes) };
-        State = await restore.RunAsync(cancel).ConfigureAwait(false);
+        var restore = new TimelineRestore(disk, directory, _target) { Expects = bytes => progress?.Expect(bytes), Keys = keys };
+        try
+        {
+            State = await restore.RunAsync(cancel).ConfigureAwait(false);
+        }
+        catch (KeysDoNotFitException tooLarge)
+        {
+            throw new InvalidDataException($"{Backup.Path} cannot be restored: {tooLarge.Message}", tooLarge);
+        }
+
         string?[] warnings = [_target.Warning, State.Warning];
         _warnings.AddRange(warnings.OfType<string>());
         return State;

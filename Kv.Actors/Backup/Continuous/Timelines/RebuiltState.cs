@@ -18,9 +18,6 @@ namespace Kv.Actors.ContinuousBackups;
 /// <remarks>Values stay in the files of a scratch directory, so a large store needs memory only for its keys. One caller at a time.</remarks>
 internal sealed class RebuiltState : IDisposable
 {
-    /// <summary>The size of the values that stay in memory. Replayed values are moved to a segment after twice as many bytes.</summary>
-    private static readonly long _memoryBytes = MemoryBudget.OfProcess.ValueBytes;
-
     private readonly ScratchDirectory _scratch;
     private readonly ICheckpointStore _files;
     private readonly StateMachine _machine;
@@ -28,10 +25,13 @@ internal sealed class RebuiltState : IDisposable
 
     /// <summary>Loads a base whose segments are in a scratch directory. That directory is disposed with this object.</summary>
     /// <exception cref="DamagedFileException">A segment does not match the manifest.</exception>
-    public RebuiltState(ScratchDirectory scratch, BaseContent content, BackupPosition position)
+    /// <exception cref="KeysDoNotFitException">Its keys do not fit.</exception>
+    public RebuiltState(ScratchDirectory scratch, BaseContent content, BackupPosition position, KeyCapacity keys)
     {
         (_scratch, Position) = (scratch, position);
-        _files = ICheckpointStore.For(scratch, scratch.Path, RaftActor.Id, new StoreFileLimits { MemoryBytes = _memoryBytes });
+        var memory = MemoryBudget.OfProcess;
+        var limits = new StoreFileLimits { MemoryBytes = memory.ValueBytes, SegmentBytes = memory.LogBytes, Keys = keys };
+        _files = ICheckpointStore.For(scratch, scratch.Path, RaftActor.Id, limits);
         using var manifest = content.Open();
         _machine = _files.LoadSegments(manifest, content.Meta, new StateMachine(default, quotaBytes: 0));
     }
@@ -77,6 +77,7 @@ internal sealed class RebuiltState : IDisposable
             Keys.CompactStep();
         }
 
+        _files.Segments.Limits.Keys.CheckGrowth(Keys.Stats, _machine.Members);
         _machine.Publish(Position.Index, term);
         _machine.TakeLeaseChanges();
         Keys.TakeChanges();
@@ -151,7 +152,8 @@ internal sealed class RebuiltState : IDisposable
 
     private void MoveValuesToFiles(long appliedBytes)
     {
-        if ((_unsavedBytes += appliedBytes) < 2 * _memoryBytes)
+        _unsavedBytes += appliedBytes;
+        if (_unsavedBytes / 2 < _files.Segments.Limits.MemoryBytes)
         {
             return;
         }

@@ -1,3 +1,4 @@
+using Kv.Actors.State;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.ContinuousBackups;
@@ -13,6 +14,9 @@ internal sealed class TimelineRestore(IDisk disk, string directory, RestoreTarge
 
     /// <summary>Called with the number of bytes that remain to be downloaded, whenever the download of a base begins.</summary>
     public Action<long>? Expects { get; init; }
+
+    /// <summary>The memory for keys of the member that is restored.</summary>
+    public KeyCapacity Keys { get; init; } = KeyCapacity.Unlimited;
 
     /// <summary>Rebuilds the state. The caller disposes it.</summary>
     /// <exception cref="InvalidDataException">An object is unusable; the message names it, and the last point that can be restored.</exception>
@@ -124,7 +128,7 @@ internal sealed class TimelineRestore(IDisk disk, string directory, RestoreTarge
             }
 
             await syncing.ConfigureAwait(false);
-            var state = await _timeline.Executor.Run("restore", () => new RebuiltState(files, content, stored.Position), cancel).ConfigureAwait(false);
+            var state = await _timeline.Executor.Run("restore", () => new RebuiltState(files, content, stored.Position, Keys), cancel).ConfigureAwait(false);
             scratch = null;
             return state;
 

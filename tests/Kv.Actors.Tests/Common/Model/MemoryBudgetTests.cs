@@ -6,6 +6,15 @@ namespace Kv.Actors.Tests.Model;
 public sealed class MemoryBudgetTests
 {
     [Fact]
+    public void The_advised_memory_holds_the_keys() => Assert.All(Enumerable.Range(1, 2000), static step =>
+    {
+        var keyBytes = step * 3_000_000L;
+        var limit = MemoryBudget.MebibytesForKeys(keyBytes) << 20;
+        var heap = Math.Min(limit / 4 * 3, limit - (96 << 20));
+        Assert.InRange(new MemoryBudget(heap).KeyBytes, keyBytes, keyBytes + (2 << 20));
+    });
+
+    [Fact]
     public void A_heap_of_4_GiB_has_the_largest_buffers()
     {
         var budget = new MemoryBudget(4L << 30);

@@ -1,5 +1,9 @@
+using System.Text;
+using Kv.Actors.Apply;
+using Kv.Actors.Lease;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Actors.Tests.Apply;
 using Kv.Testing;
 using Xunit;
 
@@ -12,6 +16,8 @@ public sealed class KeyMemoryTests
     {
         var random = new Prng((ulong)seed);
         var store = new MvccStore();
+        var account = store.Measure([KeyRange.All]);
+        store.Track([account]);
         for (var step = 0; step < 300; step++)
         {
             var txn = store.BeginTxn();
@@ -27,7 +33,67 @@ public sealed class KeyMemoryTests
 
         var root = store.Publish();
         var records = root.StoredAfter(default);
-        Assert.Equal(records.Sum(KeyMemory.Of), root.Stats.KeyMemoryBytes);
-        Assert.Equal(root.Stats.KeyMemoryBytes, store.Restore(records, root.CompactRevision).Stats.KeyMemoryBytes);
+        Assert.Equal(root.Stats.KeyMemoryBytes, KeyCensus.Of(records).Bytes);
+        Assert.Equal(root.Stats.KeyMemoryBytes, account.MemoryBytes);
+        Assert.Equal(root.Stats.KeyMemoryBytes, store.Measure([KeyRange.All]).MemoryBytes);
+        Assert.Equal(root.Stats, store.Restore(records, root.CompactRevision).Stats);
     });
+
+    [Theory]
+    [InlineData(10_000, 1, 32, 0, false)]
+    [InlineData(10_000, 1, 300, 0, false)]
+    [InlineData(10_000, 1, 32, 7, false)]
+    [InlineData(10_000, 1, 32, 0, true)]
+    [InlineData(5000, 3, 32, 0, false)]
+    [InlineData(100, 200, 300, 0, false)]
+    [InlineData(100, 200, 32, 7, false)]
+    public void The_estimate_is_within_a_tenth_of_the_objects_size(int keys, int versions, int keyBytes, long lease, bool deletes)
+    {
+        var (store, leases) = (new MvccStore(), new LeaseTable());
+        var applier = new KvApplier(store, leases);
+        leases.Grant(new LeaseId(7), 100, out _);
+        for (var put = 0; put < keys * versions; put++)
+        {
+            Assert.True(applier.Apply(TestRequests.Put($"{put * 7919 % keys}".PadLeft(keyBytes), "", lease).Put).Ok);
+            store.Publish();
+        }
+
+        if (deletes)
+        {
+            var txn = store.BeginTxn();
+            txn.DeleteRange(KeyRange.All);
+            txn.End();
+        }
+
+        var root = store.Publish();
+        Assert.InRange((double)root.Stats.KeyMemoryBytes / new ObjectGraph().Measure(root, leases), 0.9, 1.1);
+    }
+
+    [Fact]
+    public void Versions_share_their_key_while_they_are_loaded()
+    {
+        var records = Records(keys: 1000, versions: 3).ToList();
+        var store = new MvccStore();
+        store.BeginRestore();
+
+        records.ForEach(store.Restore);
+
+        Assert.Equal(1000, records.Select(static record => record.Key).Distinct().Count());
+        Assert.Equal(Records(keys: 1000, versions: 3).Select(static record => record.Key), records.Select(static record => record.Key));
+    }
+
+    [Fact]
+    public void A_census_of_many_keys_is_within_two_percent()
+    {
+        var census = KeyCensus.Of(Records(keys: 150_000, versions: 2));
+
+        var store = new MvccStore();
+        var all = store.Restore(Records(keys: 150_000, versions: 2), compactRevision: -1);
+        var live = store.Restore(all.Records(), all.CurrentRevision);
+        Assert.InRange((double)census.Bytes / all.Stats.KeyMemoryBytes, 0.98, 1.02);
+        Assert.InRange((double)census.LiveBytes / live.Stats.KeyMemoryBytes, 0.98, 1.02);
+    }
+
+    private static IEnumerable<KeyVersion> Records(int keys, int versions) => Enumerable.Range(0, keys * versions).Select(put => new KeyVersion(
+        Encoding.UTF8.GetBytes($"key/{put % keys}"), ArraySegment<byte>.Empty, new Revision(put + 2, 0), (put % keys) + 2, (put / keys) + 1, LeaseId.None));
 }

@@ -39,7 +39,7 @@ public sealed class RestoreTests : IDisposable
             {
                 var restored = RestoredBackup.Read(
                     PhysicalDisk.Instance, RestorePlan.Create(PhysicalDisk.Instance, node.Settings with { RestoreFrom = file }, null),
-                    LineageOrigin.Restore, [], null, TimeProvider.System);
+                    LineageOrigin.Restore, [], null, TimeProvider.System, node.Settings.StoreFiles);
                 Assert.Equal(before.Take((int)restored.Revision - 1), Records(restored.Root.Kv));         // each revision is one record here
             });
         }
