@@ -8,12 +8,16 @@ namespace Kv.Actors.Replication;
 /// <remarks>Thread-safe: the gateway adds, the store takes, a timer sweeps. Adding and taking are O(1).</remarks>
 internal sealed class ProposalTable
 {
+    /// <summary>Requests up to this size are limited only by their number, so that large ones do not keep them out.</summary>
+    public const int SmallBytes = 2048;
+
     private readonly ConcurrentDictionary<ulong, Proposal> _waiting = new(Environment.ProcessorCount * 2, 1024);
     private readonly int _limit;
     private long _nextId;
     private long _count;
     private long _bytes;
     private long _failed;
+    private int _largeCount;
 
     /// <summary>Creates an empty table.</summary>
     /// <param name="self">The member whose requests these are; its low 16 bits begin every id.</param>
@@ -32,6 +36,12 @@ internal sealed class ProposalTable
     /// <summary>Size of the waiting proposals.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
+    /// <summary>Number of waiting proposals above <see cref="SmallBytes"/>.</summary>
+    public int LargeCount => Volatile.Read(ref _largeCount);
+
+    /// <summary>Called after a proposal has left the table, on the thread that took it.</summary>
+    public Action? Taken { get; set; }
+
     /// <summary>Number of proposals that failed since the start.</summary>
     public long Failed => Interlocked.Read(ref _failed);
 
@@ -47,7 +57,7 @@ internal sealed class ProposalTable
             return false;
         }
 
-        Interlocked.Add(ref _bytes, proposal.Bytes.Length);
+        AddBytes(proposal.Bytes.Length);
         _waiting[proposal.Id.Value] = proposal;
         return true;
     }
@@ -61,7 +71,8 @@ internal sealed class ProposalTable
         }
 
         Interlocked.Decrement(ref _count);
-        Interlocked.Add(ref _bytes, -proposal.Bytes.Length);
+        AddBytes(-proposal.Bytes.Length);
+        Taken?.Invoke();
         return proposal;
     }
 
@@ -114,4 +125,13 @@ internal sealed class ProposalTable
 
     /// <summary>Fails every caller.</summary>
     public void FailAll(KvError error) => Sweep(MonotonicTime.Never, error);
+
+    private void AddBytes(int bytes)
+    {
+        Interlocked.Add(ref _bytes, bytes);
+        if (bytes is > SmallBytes or < -SmallBytes)
+        {
+            Interlocked.Add(ref _largeCount, Math.Sign(bytes));
+        }
+    }
 }

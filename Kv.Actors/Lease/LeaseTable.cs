@@ -149,17 +149,18 @@ public sealed class LeaseTable : ILeaseAttachments
     /// <summary>Takes an immutable view of every lease, for a published root. O(n / 1024); later changes copy at most 2 KiB each.</summary>
     public LeaseView View() => _pages.Freeze();
 
-    /// <summary>Returns a lease's <see cref="LeaseInfo.Owner"/>; 0 for an unknown lease. Writer only.</summary>
-    internal int OwnerOf(LeaseId lease) => _leases.TryGetValue(lease.Value, out var entry) ? _pages[entry.Slot].Owner : 0;
+    /// <summary>Returns a lease's <see cref="LeaseInfo.Owner"/>; 0 for an unknown lease. Any thread may call it.</summary>
+    internal int OwnerOf(LeaseId lease) => _leases.TryGetValue(lease.Value, out var entry) ? entry.Owner : 0;
 
     /// <summary>Sets the owner of a lease that exists.</summary>
     internal void SetOwner(LeaseId lease, int owner)
     {
-        var slot = _leases[lease.Value].Slot;
-        _pages[slot] = _pages[slot] with { Owner = owner };
+        var entry = _leases[lease.Value];
+        entry.Owner = owner;
+        _pages[entry.Slot] = _pages[entry.Slot] with { Owner = owner };
     }
 
-    private void Add(LeaseInfo lease) => _leases[lease.Id.Value] = new Entry(lease.TtlSeconds) { Slot = _pages.Add(lease) };
+    private void Add(LeaseInfo lease) => _leases[lease.Id.Value] = new Entry(lease.TtlSeconds) { Slot = _pages.Add(lease), Owner = lease.Owner };
 
     /// <summary>The keys attached to one lease: none, a single key, or an immutable set. Written by one thread, read by any.</summary>
     private sealed class Entry(long ttlSeconds)
@@ -170,6 +171,8 @@ public sealed class LeaseTable : ILeaseAttachments
         public long TtlSeconds { get; } = ttlSeconds;
 
         public int Slot { get; set; }
+
+        public int Owner { get; set; }
 
         public IReadOnlyList<byte[]> Keys => _keys switch
         {

@@ -8,10 +8,6 @@ namespace Kv.Actors.Node;
 /// <content>The calls that protocol adapters need beside those of etcd's API. They make them through their store client.</content>
 public sealed partial class KvNode
 {
-    /// <summary>Replicates an entry for a module of the state machine. Alarms, quota and load limits apply as for a client; etcd's roles do not.</summary>
-    internal Task<Outcome<TResponse>> ProposeToModuleAsync<TResponse>(InternalRaftRequest entry, string user)
-        where TResponse : class => _setup.Proposer.ProposeWithoutPermissionsAsync<TResponse>(entry, user);
-
     /// <summary>Replicates a request of the member itself, which needs no permissions.</summary>
     internal Task<Outcome<TResponse>> ProposeOwnAsync<TResponse>(InternalRaftRequest request)
         where TResponse : class => _setup.Proposer.ProposeOwnAsync<TResponse>(request);

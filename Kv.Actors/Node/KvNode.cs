@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Kv.Actors.Admission;
 using Kv.Actors.AkkaCluster;
 using Kv.Actors.Auth;
 using Kv.Actors.Backup;
@@ -58,14 +59,15 @@ public sealed partial class KvNode : IAsyncDisposable
         var disk = StorageExtension.For(system).Disk;
         (_setup, _directory, _ownsSystem) = (setup, directory, plan.OwnsSystem);
         _parts = RunningCore.Create(system, setup, actors, topLevel, _stopping.Token);
+        Gate = new RequestGate(_parts, ReleaseHistoryAsync);
         _snapshots = new ClientSnapshots(setup.Member.Retained, setup.Shared.Executor, setup.Shared.Clock);
         Takeover = new TakeoverReplicator(setup, disk, directory.SnapPath);
         Backup = new BackupFeature(_parts);
         ContinuousBackup = new ContinuousBackupFeature(_parts, _stopping.Token);
         _integrity = new IntegrityFeature(_parts);
-        _extensions = new ExtensionHost(_parts, plan.Extensions, areInCluster: plan.Cluster is not null);
+        _extensions = new ExtensionHost(_parts, Gate, plan.Extensions, areInCluster: plan.Cluster is not null);
         AkkaCluster = new AkkaClusterFeature(_parts, plan.Cluster, _extensions, Attach);
-        Tenants = new TenantFeature(_parts);
+        Tenants = new TenantFeature(_parts, Gate);
         _features =
         [
             new RepairFeature(_parts),
@@ -135,6 +137,9 @@ public sealed partial class KvNode : IAsyncDisposable
     internal IPastStates? PastStates => ContinuousBackup.PastStates;
 
     internal ContinuousBackupFeature ContinuousBackup { get; }
+
+    /// <summary>Admits the reads and writes of all protocols.</summary>
+    internal RequestGate Gate { get; }
 
     internal TenantFeature Tenants { get; }
 
@@ -229,56 +234,25 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     /// <param name="caller">The user whose permissions are checked when the request is applied; null for a client without credentials.</param>
     public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller? caller = null)
-        where TResponse : class =>
-        ProposalObserver is { } observer ? ProposeObservedAsync<TResponse>(observer, request, caller) : ProposeCheckedAsync<TResponse>(request, caller);
+        where TResponse : class
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        caller ??= AuthCaller.Anonymous;
+        return WriteAsync<TResponse>(new Write(request, Requester.InProcess(RequesterKind.Client, "this process", caller.User), caller));
+    }
 
-    /// <summary>Sees every call of <see cref="ProposeAsync"/>; null while the audit log is off.</summary>
+    /// <summary>Passes a client's write to the <see cref="ProposalObserver"/> and the <see cref="Gate"/>.</summary>
+    internal Task<Outcome<TResponse>> WriteAsync<TResponse>(in Write write)
+        where TResponse : class => ProposalObserver is { } observer ? WriteObservedAsync<TResponse>(observer, write) : Gate.WriteAsync<TResponse>(write);
+
+    /// <summary>Sees every call of <see cref="WriteAsync"/>; null while the audit log is off.</summary>
     internal IProposalObserver? ProposalObserver { get; set; }
 
-    /// <summary>A method of its own, so that a proposal without an observer allocates no closure.</summary>
-    private Task<Outcome<TResponse>> ProposeObservedAsync<TResponse>(IProposalObserver observer, InternalRaftRequest request, AuthCaller? caller)
-        where TResponse : class => observer.ObserveAsync(request, () => ProposeCheckedAsync<TResponse>(request, caller));
+    /// <summary>A method of its own, so that a write without an observer allocates no closure.</summary>
+    private Task<Outcome<TResponse>> WriteObservedAsync<TResponse>(IProposalObserver observer, Write write)
+        where TResponse : class => observer.ObserveAsync(write.Request, () => Gate.WriteAsync<TResponse>(write));
 
-    private Task<Outcome<TResponse>> ProposeCheckedAsync<TResponse>(InternalRaftRequest request, AuthCaller? caller)
-        where TResponse : class
-    {
-        caller ??= AuthCaller.Anonymous;
-        if (CompactingTenant(PublishedState.Current, request, caller) is { } tenant)
-        {
-            return Tenants.Writes.CompactAsync<TResponse>(tenant, request.Compaction.Revision);
-        }
-
-        return RequestAccess.CheckProposal(PublishedState.Current.Auth, request, caller) switch
-        {
-            KvError.None => Tenants.Writes.ProposeAsync<TResponse>(request, caller),
-            KvError.AuthOldRevision => Task.FromResult<Outcome<TResponse>>(KvError.AuthOldRevision),       // revisions only grow
-            _ => ProposeIfPermittedAsync<TResponse>(request, caller),
-        };
-    }
-
-    /// <summary>Returns the caller's tenant if the request is a compaction, which then needs no further permission.</summary>
-    private static Tenant? CompactingTenant(StoreRoot root, InternalRaftRequest request, AuthCaller caller) =>
-        request.Compaction is null ? null : root.Tenants.OfUser(caller.User);
-
-    /// <summary>Checks the permission again after a linearizable read: this member may not have applied the grant yet.</summary>
-    private async Task<Outcome<TResponse>> ProposeIfPermittedAsync<TResponse>(InternalRaftRequest request, AuthCaller caller)
-        where TResponse : class
-    {
-        Outcome<StoreRoot> root;
-        do
-        {
-            root = await Reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);
-        }
-        while (root.Error == KvError.LeaderChanged);           // like a write, this read waits for the next leader
-
-        if (root.Ok && CompactingTenant(root.Value, request, caller) is { } tenant)
-        {
-            return await Tenants.Writes.CompactAsync<TResponse>(tenant, request.Compaction.Revision).ConfigureAwait(false);
-        }
-
-        var error = root.Ok ? RequestAccess.CheckProposal(root.Value.Auth, request, caller) : root.Error;
-        return error == KvError.None ? await Tenants.Writes.ProposeAsync<TResponse>(request, caller).ConfigureAwait(false) : error;
-    }
+    private Task<Outcome<object>> ReleaseHistoryAsync(Tenant tenant, long revision) => Tenants.History.ReleaseAsync<object>(tenant, revision);
 
     /// <summary>Replicates a membership change, whose id is created here, and returns the members after it, or the error.</summary>
     public Task<Outcome<MemberSet>> ProposeConfChangeAsync(ConfChange change) => _setup.Proposer.ProposeConfChangeAsync(change);

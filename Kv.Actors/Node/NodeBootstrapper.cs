@@ -11,7 +11,6 @@ using Kv.Actors.Lease;
 using Kv.Actors.Lineages;
 using Kv.Actors.Messaging;
 using Kv.Actors.Metrics;
-using Kv.Actors.Model;
 using Kv.Actors.Monitoring;
 using Kv.Actors.Remoting;
 using Kv.Actors.Replication;
@@ -179,7 +178,7 @@ internal sealed class NodeBootstrapper
             new NodeStatus(identity.Member, identity.Cluster) { Lineage = identity.Lineage },
             new PublishedState(machine.Root, executor),
             // Request ids start at the incarnation, not at the time: a clock that was set back must not repeat them.
-            new ProposalTable(identity.Member, (long)started.Incarnations.Current.Value, settings.MaxWaitingProposals),
+            new ProposalTable(identity.Member, (long)started.Incarnations.Current.Value, settings.ProposalCapacity),
             new PeerConnectivity(),
             new ReceivedSnapshots(_disk, directory.SnapPath) { Checkpoints = checkpoints })
         {
@@ -196,14 +195,7 @@ internal sealed class NodeBootstrapper
             Incarnations = started.Incarnations,
             IncarnationFile = started.IncarnationFile,
             Machine = machine,
-            Proposer = new Proposer(
-                member.Waiting, member.Status, member.PublishedState, settings.QuotaBytes, settings.MaxRequestBytes, settings.MinLeaseTtlSeconds, clock)
-            {
-                EventQuotaBytes = settings.EventQuotaBytes,
-                KeyMemoryBytes = settings.KeyMemoryBytes,
-                Memory = settings.Memory,
-                Leases = new LeaseLimit(new SharedLimit(settings.MaxLeases)),
-            },
+            Proposer = new Proposer(member.Waiting, member.Status, settings.MaxRequestBytes, clock),
             Tokens = new SimpleTokens(settings.Auth.TokenLife),
             Lessor = new SynchronizedLessor(clock, settings.Lessor),
             DiskWait = _wait,

@@ -147,7 +147,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             RequestTimeout = settings.RequestTimeout,
             CatchUpEntries = (ulong)settings.CatchUpEntries,
             CatchUpBytes = settings.CatchUpBytes,
-            MaxWaitingForLeader = settings.MaxWaitingProposals,
+            MaxWaitingForLeader = settings.ProposalCapacity,
             SnapshotLogRetentionBytes = settings.SnapshotLogRetentionBytes,
             MarkInterval = settings.RollbackMarkInterval,
             MaxReadRounds = settings.MaxReadRounds,

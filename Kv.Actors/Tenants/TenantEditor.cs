@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Kv.Actors.Admission;
 using Kv.Actors.Apply;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
@@ -14,7 +15,7 @@ namespace Kv.Actors.Tenants;
 internal sealed record EditResult(string? Problem, IReadOnlyList<string> Warnings);
 
 /// <summary>Adds, changes and removes tenants. Thread-safe.</summary>
-internal sealed class TenantEditor(RunningCore node, TenantPeers peers)
+internal sealed class TenantEditor(RunningCore node, RequestGate gate, TenantPeers peers)
 {
     /// <summary>Validates and proposes an edit, and repeats both if tenants or users have changed in between.</summary>
     /// <param name="user">The authenticated user, who needs the role root; empty while auth is off.</param>
@@ -48,7 +49,7 @@ internal sealed class TenantEditor(RunningCore node, TenantPeers peers)
 
         var change = new TenantChange(root.Tenants.Version, edit.ApplyTo(root.Tenants), edit.Action == TenantEdit.Remove);
         var request = new InternalRaftRequest { TenantChange = JsonSerializer.Serialize(change, TenantJson.Default.TenantChange) };
-        var applied = await node.Setup.Proposer.ProposeAsync<EmptyResponse>(request, caller).ConfigureAwait(false);
+        var applied = await gate.WriteAsync<EmptyResponse>(new Write(request, Requester.Member, caller)).ConfigureAwait(false);
         if (!applied.Ok)
         {
             return applied.Error;

@@ -1,3 +1,4 @@
+using Kv.Actors.Admission;
 using Kv.Actors.Messaging;
 using Kv.Actors.Requests;
 using Kv.Actors.Tenants.Admission;
@@ -12,26 +13,21 @@ internal sealed class TenantFeature : NodeFeature
     private readonly TenantPeers _peers;
     private bool _isStopping;
 
-    public TenantFeature(RunningCore node)
+    public TenantFeature(RunningCore node, RequestGate gate)
     {
         _node = node;
         _peers = new TenantPeers(node);
-        Scheduler = new TenantScheduler(node.Setup.Settings.Tenants, node.Setup.Shared.Clock, node.Setup.Shared.Executor);
-        History = new TenantHistory(node, Quotas);
-        Writes = new TenantWrites(node, Scheduler, Quotas, History);
-        Reports = new TenantReports(node, Scheduler, Clients, History, _peers);
-        Editor = new TenantEditor(node, _peers);
+        Scheduler = gate.Scheduler;
+        History = new TenantHistory(node, gate.Quotas);
+        Reports = new TenantReports(node, gate, Clients, History, _peers);
+        Editor = new TenantEditor(node, gate, _peers);
     }
 
     public TenantScheduler Scheduler { get; }
 
-    public TenantQuotas Quotas { get; } = new();
-
     public OpenClients Clients { get; } = new();
 
     public TenantHistory History { get; }
-
-    public TenantWrites Writes { get; }
 
     public TenantReports Reports { get; }
 

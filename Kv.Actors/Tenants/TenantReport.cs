@@ -7,6 +7,7 @@ internal sealed record TenantList(IReadOnlyList<TenantReport> Tenants, IReadOnly
 /// <param name="Bytes">Keys with their history, and leases.</param>
 /// <param name="ClaimedRevision">The oldest revision that is kept for the tenant; null if it claims none.</param>
 /// <param name="HeldBy">The oldest claim of others, if the tenant is full only because of their claims.</param>
+/// <param name="UsedUpShare"><c>memory</c> or <c>leases</c> if the tenant is full for that reason. Release 0.3.0 sends neither this nor the rest.</param>
 internal sealed record TenantReport(
     string Name,
     IReadOnlyList<string> Prefixes,
@@ -25,4 +26,8 @@ internal sealed record TenantReport(
     double WaitedSeconds,
     long? ClaimedRevision,
     bool Full,
-    string? HeldBy);
+    string? HeldBy,
+    string? UsedUpShare = null,
+    long KeyMemoryBytes = 0,
+    long KeyMemoryShareBytes = 0,
+    long LeaseShare = 0);

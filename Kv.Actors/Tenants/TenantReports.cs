@@ -1,3 +1,4 @@
+using Kv.Actors.Admission;
 using Kv.Actors.Auth;
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
@@ -9,7 +10,7 @@ using Kv.Actors.Tenants.Records;
 namespace Kv.Actors.Tenants;
 
 /// <summary>Collects the usage of tenants for the command, the web UI and the metrics. Thread-safe.</summary>
-internal sealed class TenantReports(RunningCore node, TenantScheduler scheduler, OpenClients clients, TenantHistory history, TenantPeers peers)
+internal sealed class TenantReports(RunningCore node, RequestGate gate, OpenClients clients, TenantHistory history, TenantPeers peers)
 {
     private StoreRoot Root => node.Setup.Member.PublishedState.Current;
 
@@ -44,21 +45,25 @@ internal sealed class TenantReports(RunningCore node, TenantScheduler scheduler,
     }
 
     /// <summary>Returns this member's load for each tenant.</summary>
-    public TenantLoad[] LocalLoads() => LocalLoads(Root.Tenants);
+    public TenantLoad[] LocalLoads() => LocalLoads(Root);
 
     /// <summary>Sets this member's series, before a scrape.</summary>
     public void UpdateMetrics(TenantMetrics metrics)
     {
         var root = Root;
         metrics.Retain([.. root.Tenants.All.Select(static tenant => tenant.Name)]);
-        foreach (var (tenant, load) in root.Tenants.All.Zip(LocalLoads(root.Tenants)))
+        foreach (var (tenant, load) in root.Tenants.All.Zip(LocalLoads(root)))
         {
             var name = tenant.Name;
+            var memory = gate.Decisions.KeyMemoryShareOf(root, tenant);
             metrics.Bytes.With(name).Set(root.TenantSpace.BytesOf(tenant));
             metrics.QuotaBytes.With(name).Set(tenant.QuotaBytes);
             metrics.HeldByOthers.With(name).Set(history.IsHeldByOthers(tenant));
             metrics.Keys.With(name).Set(KeysOf(root, tenant));
             metrics.Leases.With(name).Set(root.TenantSpace.LeasesOf(tenant));
+            metrics.LeaseShare.With(name).Set(gate.Decisions.LeaseShareOf(root, tenant).Size);
+            metrics.KeyMemoryBytes.With(name).Set(memory.Used);
+            metrics.KeyMemoryShareBytes.With(name).Set(memory.Size);
             metrics.Watchers.With(name).Set(load.Watchers);
             metrics.Connections.With(name).Set(load.Connections);
             metrics.Requests.With(name).Set(load.Requests);
@@ -70,12 +75,12 @@ internal sealed class TenantReports(RunningCore node, TenantScheduler scheduler,
 
     private static long KeysOf(StoreRoot root, Tenant tenant) => root.TenantSpace.RangesOf(tenant).Sum(root.Kv.Count);
 
-    private TenantLoad[] LocalLoads(TenantSet tenants)
+    private TenantLoad[] LocalLoads(StoreRoot root)
     {
-        var open = clients.List().ToLookup(client => tenants.OfUser(client.User)?.Id ?? 0);
+        var open = clients.List().ToLookup(client => root.TenantOf(client.User)?.Id ?? 0);
         return
         [
-            .. tenants.All.Select(tenant => scheduler.LoadOf(tenant) with
+            .. root.Tenants.All.Select(tenant => gate.Scheduler.LoadOf(tenant) with
             {
                 Connections = open[tenant.Id].Sum(static client => client.Connections),
                 Watchers = open[tenant.Id].Sum(static client => client.Watchers),
@@ -100,6 +105,20 @@ internal sealed class TenantReports(RunningCore node, TenantScheduler scheduler,
         Math.Round(loads.Sum(static load => load.UsedSeconds), 6),
         Math.Round(loads.Sum(static load => load.WaitedSeconds), 6),
         history.ClaimOf(root, tenant),
-        root.TenantSpace.IsFull(tenant),
-        heldBy);
+        root.TenantSpace.IsFull(tenant) || UsedUpShareOf(root, tenant) is not null,
+        heldBy,
+        UsedUpShareOf(root, tenant),
+        gate.Decisions.KeyMemoryShareOf(root, tenant).Used,
+        gate.Decisions.KeyMemoryShareOf(root, tenant).Size,
+        gate.Decisions.LeaseShareOf(root, tenant).Size);
+
+    private string? UsedUpShareOf(StoreRoot root, Tenant tenant)
+    {
+        if (gate.Decisions.KeyMemoryShareOf(root, tenant).IsUsedUp)
+        {
+            return "memory";
+        }
+
+        return gate.Decisions.LeaseShareOf(root, tenant).IsUsedUp ? "leases" : null;
+    }
 }

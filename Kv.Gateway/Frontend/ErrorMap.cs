@@ -142,6 +142,8 @@ public static class ErrorMap
             StatusCode.InvalidArgument, "kvactors: the transaction scans more keys than a tenant's write may (kv.tenants.max-scan-keys)"),
         KvError.TooManyLeases => new(StatusCode.ResourceExhausted, "kvactors: too many leases (kv.limits.max-leases)"),
         KvError.TooManyStreams => new(StatusCode.ResourceExhausted, "kvactors: too many open streams (kv.limits.max-streams)"),
+        // Go's client, and so Kubernetes, repeats a write only after this code with this text or one other.
+        KvError.WriteNotStarted => new(StatusCode.Unavailable, "there is no connection available"),
         KvError.ValueLost => new(StatusCode.DataLoss, "kvactors: the value of an old revision is damaged on this member's disk"),
         KvError.KeyReserved => new(StatusCode.FailedPrecondition, "kvactors: the request covers keys under zookeeper/, which only their own API may change"),
         KvError.HealthUnknownService => new(StatusCode.NotFound, "unknown service"),

@@ -32,7 +32,7 @@ internal sealed class LeaseEndpoints(UiSetup setup, MemberReports reports, UiSca
         var index = await _index.GetAsync().ConfigureAwait(false);
         var page = await scans.RunAsync(
             isTimeUp => query.Select(index.Leases, lease => IsMatch(view, query, lease), lease => RowOf(view, query, lease), isTimeUp),
-            http.RequestAborted).ConfigureAwait(false);
+            http).ConfigureAwait(false);
         var remaining = await RemainingAsync(page.Rows.Select(static row => row.Lease.Id)).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json => page.WriteTo(json, row =>
         {
@@ -54,7 +54,7 @@ internal sealed class LeaseEndpoints(UiSetup setup, MemberReports reports, UiSca
         var index = await _index.GetAsync().ConfigureAwait(false);
         var page = await scans.RunAsync(
             isTimeUp => query.Select(index.Locks, name => query.Matches(name.Name) && IsVisible(view, name), name => RowOf(view, name), isTimeUp),
-            http.RequestAborted).ConfigureAwait(false);
+            http).ConfigureAwait(false);
         var asked = reports.FindAuthorsAsync(page.Rows.SelectMany(static row => row.First).Select(static entry => entry.Revision));
         var remaining = await RemainingAsync(page.Rows.SelectMany(static row => row.First.Take(1)).Select(static entry => entry.Lease)).ConfigureAwait(false);
         var authors = await asked.ConfigureAwait(false);

@@ -47,7 +47,7 @@ internal sealed class NodeEndpoints(UiSetup setup, UiScans scans)
         var all = count == 0 ? [] : setup.Tree.ChildNames(root, path);
         var names = list.Text is null ? all.Take((int)Math.Min(count, (long)list.Offset + list.Limit)) : all;      // only a search has to count
         var page = await scans.RunAsync(
-            isTimeUp => list.Select(names, name => list.Matches(name.Span), static name => name, isTimeUp), http.RequestAborted).ConfigureAwait(false);
+            isTimeUp => list.Select(names, name => list.Matches(name.Span), static name => name, isTimeUp), http).ConfigureAwait(false);
         var counted = list.Text is null && page.IsComplete ? page with { Total = count } : page;
         await UiResponse.WriteAsync(http, json => counted.WriteTo(json, name =>
         {
@@ -62,7 +62,7 @@ internal sealed class NodeEndpoints(UiSetup setup, UiScans scans)
     {
         var list = ListQuery.Read(query);
         var page = await scans.RunAsync(
-            isTimeUp => list.Select(setup.Tree.ListSessions(root), IsMatch, RowOf, isTimeUp), http.RequestAborted).ConfigureAwait(false);
+            isTimeUp => list.Select(setup.Tree.ListSessions(root), IsMatch, RowOf, isTimeUp), http).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json => page.WriteTo(json, session =>
         {
             json.WriteString("id", session.Id.ToString());

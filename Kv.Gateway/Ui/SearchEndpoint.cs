@@ -24,7 +24,7 @@ internal sealed class SearchEndpoint(UiSetup setup)
         var (keys, range) = (user.Keys(), KeyRange.Prefix(prefix));
         range = after is not null && after.AsSpan().SequenceCompareTo(range.Key) >= 0 ? new KeyRange([.. after, 0], range.End) : range;
         var search = new KeySearch(text, places != "values", places != "keys", limit);
-        var found = await _scans.RunAsync(isTimeUp => search.Run(keys, user.Access, range, isTimeUp), http.RequestAborted).ConfigureAwait(false);
+        var found = await _scans.RunAsync(isTimeUp => search.Run(keys, user.Access, range, isTimeUp), http).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json => Write(json, found, text.Length)).ConfigureAwait(false);
     }
 

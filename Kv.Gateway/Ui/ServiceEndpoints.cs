@@ -19,7 +19,7 @@ internal sealed class ServiceEndpoints(UiSetup setup, UiScans scans)
         var (query, onlyFailing) = ReadQuery(http);
         var view = (await UiUser.FindAsync(http, setup).ConfigureAwait(false)).View();
         var visible = (await _index.GetAsync().ConfigureAwait(false)).Values.Select(all => all.FindAll(instance => setup.Inventory.CanSee(view, instance)));
-        var page = await scans.RunAsync(isTimeUp => query.Select(visible, IsMatch, static row => row, isTimeUp), http.RequestAborted).ConfigureAwait(false);
+        var page = await scans.RunAsync(isTimeUp => query.Select(visible, IsMatch, static row => row, isTimeUp), http).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json => page.WriteTo(json, instances =>
         {
             json.WriteText("name", instances[^1].Service);     // invalid records come first, and have the name in lower case
@@ -43,7 +43,7 @@ internal sealed class ServiceEndpoints(UiSetup setup, UiScans scans)
         var name = new UiQuery(http.Request.Query).Text("service") ?? throw UiQuery.Invalid("service", "is missing");
         var view = (await UiUser.FindAsync(http, setup).ConfigureAwait(false)).View();
         var all = (await _index.GetAsync().ConfigureAwait(false)).GetValueOrDefault(name) ?? [];
-        var page = await scans.RunAsync(isTimeUp => query.Select(all, IsMatch, static row => row, isTimeUp), http.RequestAborted).ConfigureAwait(false);
+        var page = await scans.RunAsync(isTimeUp => query.Select(all, IsMatch, static row => row, isTimeUp), http).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json => page.WriteTo(json, instance => Write(json, instance))).ConfigureAwait(false);
 
         bool IsMatch(InstanceInfo instance) => (!onlyFailing || instance.Status != InstanceInfo.Passing) && setup.Inventory.CanSee(view, instance)

@@ -5,6 +5,7 @@ namespace Kv.Gateway.Ui;
 /// <summary>Routes the web UI's requests under <c>/ui/api/</c>. The README of this folder describes each endpoint.</summary>
 internal sealed class UiApi
 {
+    private readonly UiSetup _setup;
     private readonly ClusterEndpoints _cluster;
     private readonly KeyEndpoints _keys;
     private readonly SearchEndpoint _search;
@@ -16,6 +17,7 @@ internal sealed class UiApi
     /// <summary>Creates the endpoints; nothing is fetched until the first request.</summary>
     public UiApi(UiSetup setup, MemberReports reports)
     {
+        _setup = setup;
         (_cluster, _keys, _search) = (new ClusterEndpoints(setup, reports), new KeyEndpoints(setup, reports), new SearchEndpoint(setup));
         _tenants = new TenantEndpoint(setup);
         var lists = new UiScans(setup.Clock, "too many lists are being read: try again");
@@ -39,25 +41,31 @@ internal sealed class UiApi
             throw new RpcException(new Status(StatusCode.Unimplemented, "this endpoint needs GET"));
         }
 
+        // The status of the cluster takes no turn: it is needed most under overload, and each open page polls it.
         return name switch
         {
             "overview" => _cluster.OverviewAsync(http),
             "figures" => _cluster.FiguresAsync(http),
             "usage" => _cluster.UsageAsync(http),
-            "tree" => _keys.TreeAsync(http),
-            "key" => _keys.KeyAsync(http),
-            "history" => _keys.HistoryAsync(http),
-            "search" => _search.SearchAsync(http),
-            "revision" => _keys.RevisionAsync(http),
-            "services" => _services.ServicesAsync(http),
-            "instances" => _services.InstancesAsync(http),
-            "leases" => _leases.LeasesAsync(http),
-            "locks" => _leases.LocksAsync(http),
-            "node" => _nodes.NodeAsync(http),
-            "children" => _nodes.ChildrenAsync(http),
-            "sessions" => _nodes.SessionsAsync(http),
             "tenants" => _tenants.ListAsync(http),
-            _ => throw new RpcException(new Status(StatusCode.NotFound, $"unknown endpoint {name}")),
+            _ => UiRead.RunAsync(http, _setup, ReaderOf(name)),
         };
     }
+
+    private Func<HttpContext, Task> ReaderOf(string name) => name switch
+    {
+        "tree" => _keys.TreeAsync,
+        "key" => _keys.KeyAsync,
+        "history" => _keys.HistoryAsync,
+        "search" => _search.SearchAsync,
+        "revision" => _keys.RevisionAsync,
+        "services" => _services.ServicesAsync,
+        "instances" => _services.InstancesAsync,
+        "leases" => _leases.LeasesAsync,
+        "locks" => _leases.LocksAsync,
+        "node" => _nodes.NodeAsync,
+        "children" => _nodes.ChildrenAsync,
+        "sessions" => _nodes.SessionsAsync,
+        _ => throw new RpcException(new Status(StatusCode.NotFound, $"unknown endpoint {name}")),
+    };
 }

@@ -15,23 +15,25 @@ internal sealed class UiScans(TimeProvider clock, string busy)
 
     /// <summary>Runs a scan on a low-priority thread.</summary>
     /// <param name="scan">Gets a function that tells whether its time is up.</param>
-    /// <param name="aborted">Cancelled when the client has gone.</param>
+    /// <param name="http">The request, whose tenant is charged.</param>
     /// <exception cref="RpcException">Too many scans are running.</exception>
-    public async Task<T> RunAsync<T>(Func<Func<bool>, T> scan, CancellationToken aborted)
+    public async Task<T> RunAsync<T>(Func<Func<bool>, T> scan, HttpContext http)
     {
+        var aborted = http.RequestAborted;
         if (!await _slots.WaitAsync(_queueTimeout, aborted).ConfigureAwait(false))
         {
             throw new RpcException(new Status(StatusCode.ResourceExhausted, busy));
         }
 
+        var began = clock.GetTimestamp();
         try
         {
-            var began = clock.GetTimestamp();
             return await UiWork.RunAsync(() => scan(() => clock.GetElapsedTime(began) >= _limit || aborted.IsCancellationRequested)).ConfigureAwait(false);
         }
         finally
         {
             _slots.Release();
+            http.Features.Get<UiRead>()?.Charge(clock.GetElapsedTime(began));
         }
     }
 }

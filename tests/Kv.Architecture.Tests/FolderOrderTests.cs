@@ -42,6 +42,7 @@ public sealed class FolderOrderTests
             ["Backup/Continuous/Timelines"],
             ["Node/Bootstrap"],
             ["Node/Requests"],
+            ["Node/Admission"],
             ["Applications/Extensions"],
             ["Maintenance/*", "Applications/AkkaCluster", "Applications/Persistence", "Backup/Scheduled", "Backup/Continuous", "Tenants"],
             ["Node"],
@@ -119,6 +120,17 @@ public sealed class FolderOrderTests
             .Select(static file => file.Path)
             .ToList();
         Assert.True(findings.Count == 0, SourceTree.Report("Add what these files need to StoreClient:", findings));
+    }
+
+    [Fact]
+    public void Only_the_request_gate_takes_turns_and_proposes_for_clients()
+    {
+        string[] calls = [".ProposeAdmitted", "Scheduler.EnterAsync", "Scheduler.TryEnter", "Quotas.Reserve"];
+        var findings = SourceTree.Of("Kv.Actors").Concat(SourceTree.Of("Kv.Gateway"))
+            .Where(file => file.Folder != "Node/Admission" && calls.Any(call => file.Code.Contains(call, StringComparison.OrdinalIgnoreCase)))
+            .Select(static file => file.Path)
+            .ToList();
+        Assert.True(findings.Count == 0, SourceTree.Report("Pass these files' requests to RequestGate:", findings));
     }
 
     /// <summary>Finds the most specific entry for a folder.</summary>

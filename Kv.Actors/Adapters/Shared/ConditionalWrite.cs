@@ -1,9 +1,8 @@
-using Kv.Actors.Auth;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
-using Kv.Actors.Tenants.Scheduling;
 
 namespace Kv.Actors.Adapters.Shared;
 
@@ -30,6 +29,8 @@ internal sealed class ConditionalWrite(StoreClient store, IStoreCaller caller, b
     private StoreRoot? _root;
     private bool _isLinearizable;
     private int _expiredLeases;
+
+    public RequesterKind Kind { get; init; } = RequesterKind.AdapterClient;
 
     /// <summary>Returns the state for the next plan.</summary>
     /// <exception cref="OperationCanceledException">The caller has gone.</exception>
@@ -58,18 +59,18 @@ internal sealed class ConditionalWrite(StoreClient store, IStoreCaller caller, b
     public async ValueTask<CommitResult> CommitAsync(WritePlan plan)
     {
         var root = _root ?? throw new InvalidOperationException($"{nameof(ReadAsync)} must be called before {nameof(CommitAsync)}");
+        var requester = store.RequesterOf(caller, Kind);
         if (plan.Txn is null)
         {
-            if (_isLinearizable && !root.Tenants.IsEmpty && !caller.IsExempt)
+            if (_isLinearizable)
             {
-                await ChargeAsync(root).ConfigureAwait(false);
+                await store.Gate.ChargeUnproposedAsync(root, requester).ConfigureAwait(false);
             }
 
             return _isLinearizable ? new CommitResult(root.Kv.CurrentRevision, plan.Error) : CommitResult.Retry;
         }
 
-        var origin = new RequestOrigin(caller.User, caller.IsExempt, () => caller.Aborted);
-        var outcome = await store.ProposeOnceAsync<TxnResponse>(new InternalRaftRequest { Txn = plan.Txn }, root.Auth, origin).ConfigureAwait(false);
+        var outcome = await store.ProposeOnceAsync<TxnResponse>(new InternalRaftRequest { Txn = plan.Txn }, root.Auth, requester).ConfigureAwait(false);
         if (outcome.Ok)
         {
             return outcome.Value.Succeeded ? new CommitResult(outcome.Value.Header.Revision, null) : CommitResult.Retry;
@@ -78,13 +79,5 @@ internal sealed class ConditionalWrite(StoreClient store, IStoreCaller caller, b
         return StoreClient.HasAuthChanged(outcome.Error) || (outcome.Error == KvError.LeaseNotFound && ++_expiredLeases <= MaxExpiredLeases)
             ? CommitResult.Retry
             : new CommitResult(0, new StoreError(outcome.Error));
-    }
-
-    /// <summary>Counts a write that is refused or changes nothing, and delays its answer if the tenant has used up its share.</summary>
-    private async Task ChargeAsync(StoreRoot root)
-    {
-        var tenant = root.Tenants.OfUser(caller.User);
-        using var turn = await store.Tenants.Scheduler.EnterAsync(tenant, RequestWeight.OfRefusal, () => caller.Aborted).ConfigureAwait(false);
-        turn.Measured = turn.Weight;
     }
 }

@@ -16,8 +16,8 @@ internal interface IStoreCaller
     /// <summary>The IP address of the caller's machine; null for this member's machine.</summary>
     string? Address => null;
 
-    /// <summary>Whether the caller's writes neither wait for a tenant's turn nor need room in its quota.</summary>
-    bool IsExempt => false;
+    /// <summary>The caller's address and protocol, for log lines and the limit of leases.</summary>
+    string Origin => "this member";
 
     /// <summary>Authenticates the caller in a state and returns its permissions. It is called again for each state that a request reads.</summary>
     ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root);

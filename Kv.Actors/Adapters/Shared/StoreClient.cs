@@ -1,3 +1,4 @@
+using Kv.Actors.Admission;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
@@ -23,6 +24,8 @@ namespace Kv.Actors.Adapters.Shared;
 /// <param name="stopping">Cancelled when the protocol stops serving.</param>
 internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, CancellationToken stopping)
 {
+    private static readonly CallReader _callers = new(static call => ((IStoreCaller)call).Origin, static call => ((IStoreCaller)call).Aborted);
+
     /// <summary>The member.</summary>
     public KvNode Node => node();
 
@@ -36,9 +39,12 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     public CancellationToken Stopping => stopping;
 
     /// <summary>The caller for background work, which has all permissions.</summary>
-    public IStoreCaller Member { get; } = new ExemptCaller(new UnrestrictedCaller(stopping));
+    public IStoreCaller Member { get; } = new UnrestrictedCaller(stopping);
 
-    /// <summary>The limits of tenants. Adapters apply them to reads and to the entries of modules; other writes are covered.</summary>
+    /// <summary>Admits requests. Adapters pass their reads and the entries of modules to it; the writes of this class pass it already.</summary>
+    public RequestGate Gate => Node.Gate;
+
+    /// <summary>The tenants' clients and history.</summary>
     public TenantFeature Tenants => Node.Tenants;
 
     /// <summary>The newest state that this member has applied. It may be stale.</summary>
@@ -58,6 +64,10 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
 
     /// <summary>Whether a write failed because users or roles changed after its caller was checked.</summary>
     public static bool HasAuthChanged(KvError error) => error is KvError.AuthOldRevision or KvError.UserEmpty;
+
+    /// <summary>Describes an authenticated caller to the gate.</summary>
+    public Requester RequesterOf(IStoreCaller caller, RequesterKind kind = RequesterKind.AdapterClient) =>
+        caller == Member ? Requester.Member : new Requester(kind, caller.User, caller, _callers);
 
     /// <summary>Returns the state for a read request, with the caller's permissions.</summary>
     /// <param name="caller">The sender of the request.</param>
@@ -82,9 +92,9 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     /// <param name="caller">The sender of the request.</param>
     /// <param name="plan">May be called several times.</param>
     /// <returns>Null, or the error of the plan or of the store.</returns>
-    public async Task<AdapterError?> WriteAsync(IStoreCaller caller, Func<StoreView, WritePlan> plan)
+    public async Task<AdapterError?> WriteAsync(IStoreCaller caller, Func<StoreView, WritePlan> plan, RequesterKind kind = RequesterKind.AdapterClient)
     {
-        var write = new ConditionalWrite(this, caller);
+        var write = new ConditionalWrite(this, caller) { Kind = kind };
         while (true)
         {
             var view = await write.ReadAsync().ConfigureAwait(false);
@@ -102,13 +112,12 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     }
 
     /// <summary>Replicates a request as root. The adapter must have checked its caller's permissions.</summary>
-    /// <param name="origin">The client; null for the member's own work.</param>
-    public async Task<Outcome<T>> ProposeAsync<T>(InternalRaftRequest request, RequestOrigin? origin = null)
+    public async Task<Outcome<T>> ProposeAsync<T>(InternalRaftRequest request, Requester requester)
         where T : class
     {
         while (true)
         {
-            var outcome = await ProposeOnceAsync<T>(request, LocalState.Auth, origin).ConfigureAwait(false);
+            var outcome = await ProposeOnceAsync<T>(request, LocalState.Auth, requester).ConfigureAwait(false);
             if (!HasAuthChanged(outcome.Error))
             {
                 return outcome;
@@ -122,45 +131,35 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     }
 
     /// <summary>Replicates a request as root, on condition that users and roles are still those of <paramref name="auth"/>.</summary>
-    public Task<Outcome<T>> ProposeOnceAsync<T>(InternalRaftRequest request, AuthState auth, RequestOrigin? origin = null)
+    public Task<Outcome<T>> ProposeOnceAsync<T>(InternalRaftRequest request, AuthState auth, Requester requester)
         where T : class
     {
         var root = auth.IsEnabled ? new AuthCaller(AuthState.Root, auth.Revision) : AuthCaller.Anonymous;
-        return Node.ProposeAsync<T>(request, root with { Origin = origin ?? new RequestOrigin(IsExempt: true) });
+        return Node.WriteAsync<T>(new Write(request, requester, root));
     }
-
-    /// <summary>Replicates an entry for a module of the state machine, which checks the caller's permissions when it applies the entry.</summary>
-    public Task<Outcome<T>> ProposeToModuleAsync<T>(InternalRaftRequest entry, string user)
-        where T : class => Node.ProposeToModuleAsync<T>(entry, user);
 
     /// <summary>Compacts the store's history.</summary>
     public Task<Outcome<CompactionResponse>> CompactAsync(long revision) =>
         Node.ProposeOwnAsync<CompactionResponse>(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision } });
 
     /// <summary>Counts a client's renewal for its tenant. It never waits.</summary>
-    public void CountRenewal(StoreView view)
-    {
-        if (!view.Root.Tenants.IsEmpty)
-        {
-            Tenants.Scheduler.Pass(view.Root.Tenants.OfUser(view.User));
-        }
-    }
+    public void CountRenewal(StoreView view) => Gate.PassRenewal(view.Root, view.User);
 
     /// <summary>Returns an unused lease id.</summary>
     public LeaseId NextLeaseId() => Node.Leases.NextId();
 
     /// <summary>Grants a lease. The TTL is rounded up to whole seconds.</summary>
-    public async Task<AdapterResult<LeaseId>> GrantLeaseAsync(TimeSpan ttl, RequestOrigin? origin = null)
+    public async Task<AdapterResult<LeaseId>> GrantLeaseAsync(TimeSpan ttl, Requester requester)
     {
         var lease = NextLeaseId();
-        return await GrantLeaseAsync(lease, (long)Math.Ceiling(ttl.TotalSeconds), origin).ConfigureAwait(false) is { } error ? error : lease;
+        return await GrantLeaseAsync(lease, (long)Math.Ceiling(ttl.TotalSeconds), requester).ConfigureAwait(false) is { } error ? error : lease;
     }
 
     /// <summary>Grants a lease with an id from <see cref="NextLeaseId"/>, for at least one second.</summary>
-    public async Task<AdapterError?> GrantLeaseAsync(LeaseId lease, long ttlSeconds, RequestOrigin? origin = null)
+    public async Task<AdapterError?> GrantLeaseAsync(LeaseId lease, long ttlSeconds, Requester requester)
     {
         var request = new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = lease.Value, TTL = Math.Max(1, ttlSeconds) } };
-        return StoreError.Of((await ProposeAsync<LeaseGrantResponse>(request, origin).ConfigureAwait(false)).Error);
+        return StoreError.Of((await ProposeAsync<LeaseGrantResponse>(request, requester).ConfigureAwait(false)).Error);
     }
 
     /// <summary>Renews a lease without writing to the log.</summary>
@@ -178,7 +177,7 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     public async Task<AdapterError?> RevokeLeaseAsync(LeaseId lease)
     {
         var request = new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } };
-        var revoked = await ProposeAsync<LeaseRevokeResponse>(request).ConfigureAwait(false);
+        var revoked = await ProposeAsync<LeaseRevokeResponse>(request, Requester.Member).ConfigureAwait(false);
         return revoked.Error == KvError.LeaseNotFound ? null : StoreError.Of(revoked.Error);
     }
 

@@ -11,5 +11,8 @@ internal sealed class UnrestrictedCaller(CancellationToken aborted) : IStoreCall
     public CancellationToken Aborted => aborted;
 
     /// <inheritdoc/>
+    public string Origin { get; init; } = "this member";
+
+    /// <inheritdoc/>
     public ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root) => ValueTask.FromResult<Outcome<KeyAccess>>(KeyAccess.All);
 }

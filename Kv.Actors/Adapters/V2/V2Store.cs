@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 using Kv.Actors.Replication;
 using Kv.Actors.State;
@@ -18,31 +19,41 @@ internal sealed class V2Store(StoreClient store)
         ?? (store.Node.HasCurrentData ? null : new StoreError(KvError.NoLeader));
 
     /// <summary>Reads a node, and returns it with the index of the state that was read.</summary>
-    /// <exception cref="OperationCanceledException"><paramref name="cancel"/> was cancelled.</exception>
-    public async Task<AdapterResult<(V2Node Node, long Index)>> GetAsync(V2Request request, CancellationToken cancel)
+    /// <exception cref="OperationCanceledException">The caller has gone.</exception>
+    public async Task<AdapterResult<(V2Node Node, long Index)>> GetAsync(IStoreCaller caller, V2Request request)
     {
-        var tree = Open(await store.ReadAsync(new UnrestrictedCaller(cancel), allowsStale: !request.IsQuorum).ConfigureAwait(false));
+        var view = await store.ReadAsync(caller, allowsStale: !request.IsQuorum).ConfigureAwait(false);
+        var tree = Open(view);
         if (!tree.Ok)
         {
             return tree.Error;
         }
 
+        var root = view.Value!.Root;
+        var demand = RequestGate.HasTurns(root) ? DemandOf(root, request.Path) : default;
+        using var turn = await store.Gate.EnterReadAsync(root, store.RequesterOf(caller), demand).ConfigureAwait(false);
+        if (turn is { Error: not KvError.None })
+        {
+            return turn.Error;
+        }
+
         var node = tree.Value.Get(request.Path, request.IsRecursive);
+        turn?.EndRead(demand.ScannedKeys, node.Value?.Value?.Length ?? 0);
         return node.Ok ? (node.Value, tree.Value.Index) : node.Error;
     }
 
     /// <summary>Makes a change, and retries it after each conflict with another member's change or with an expiry.</summary>
-    /// <exception cref="OperationCanceledException"><paramref name="cancel"/> was cancelled.</exception>
-    public async Task<AdapterResult<V2Event>> ChangeAsync(V2Request request, CancellationToken cancel)
+    /// <exception cref="OperationCanceledException">The caller has gone.</exception>
+    public async Task<AdapterResult<V2Event>> ChangeAsync(IStoreCaller caller, V2Request request)
     {
-        await _changing.WaitAsync(cancel).ConfigureAwait(false);
+        await _changing.WaitAsync(caller.Aborted).ConfigureAwait(false);
         try
         {
             // An in-order key is named after the index and errors report it, so even the first read is linearizable.
-            var write = new ConditionalWrite(store, new UnrestrictedCaller(cancel), readsLocalStateFirst: false);
+            var write = new ConditionalWrite(store, caller, readsLocalStateFirst: false);
             while (true)
             {
-                if (await TryChangeAsync(write, request).ConfigureAwait(false) is { } result)
+                if (await TryChangeAsync(caller, write, request).ConfigureAwait(false) is { } result)
                 {
                     return result;
                 }
@@ -53,6 +64,8 @@ internal sealed class V2Store(StoreClient store)
             _changing.Release();
         }
     }
+
+    private static Demand DemandOf(StoreRoot root, string path) => new(V2Keys.Of(path), ScannedKeys: root.Kv.Count(V2Keys.Below(path.TrimEnd('/'))));
 
     private static AdapterResult<V2Tree> Open(AdapterResult<StoreView> view) => view.Ok ? Open(view.Value.Root) : view.Error;
 
@@ -67,7 +80,7 @@ internal sealed class V2Store(StoreClient store)
     }
 
     /// <summary>Makes one attempt. Returns null if the change must be planned again.</summary>
-    private async Task<AdapterResult<V2Event>?> TryChangeAsync(ConditionalWrite write, V2Request request)
+    private async Task<AdapterResult<V2Event>?> TryChangeAsync(IStoreCaller caller, ConditionalWrite write, V2Request request)
     {
         var tree = Open(await write.ReadAsync().ConfigureAwait(false));
         if (!tree.Ok)
@@ -88,7 +101,10 @@ internal sealed class V2Store(StoreClient store)
             return plan.Error;
         }
 
-        if (request.TtlSeconds is { } seconds && await store.GrantLeaseAsync(lease, seconds).ConfigureAwait(false) is { } notGranted)
+        // A lease that replaces another is a renewal, which the limit of leases must not refuse.
+        var replaced = plan.Value.Event.Before is { } before ? tree.Value.LeaseOf(before.Path) : LeaseId.None;
+        var requester = replaced.IsNone ? store.RequesterOf(caller) : Requester.Member;
+        if (request.TtlSeconds is { } seconds && await store.GrantLeaseAsync(lease, seconds, requester).ConfigureAwait(false) is { } notGranted)
         {
             return notGranted;
         }
@@ -97,6 +113,18 @@ internal sealed class V2Store(StoreClient store)
         if (commit.MustRetry)
         {
             return RetryUnless(lease == LeaseId.None ? null : await store.RevokeLeaseAsync(lease).ConfigureAwait(false));
+        }
+
+        var unused = commit.Error switch
+        {
+            null => replaced,
+            StoreError { Code: KvError.RequestTooManyRequests or KvError.RequestTooLarge or KvError.Canceled } => lease,
+            StoreError { Code: KvError.NoSpace or KvError.TenantHistoryClaimed } => lease,
+            _ => LeaseId.None,                                 // the change may still be applied
+        };
+        if (!unused.IsNone && store.LocalState.LeaseKeys.KeysOf(unused).Count == 0)
+        {
+            _ = store.RevokeLeaseAsync(unused);                // if this fails, the lease expires
         }
 
         return commit.Error is { } failed ? failed : (AdapterResult<V2Event>)plan.Value.Event.At(commit.Revision);

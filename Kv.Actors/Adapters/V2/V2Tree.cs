@@ -64,6 +64,9 @@ internal sealed class V2Tree(MvccRoot kv)
     /// <summary>Whether the store has keys below a path, including those that an expired directory has left.</summary>
     public bool HasKeysBelow(string path) => kv.Count(V2Keys.Below(path)) > 0;
 
+    /// <summary>Returns the lease of a node with a time to live; otherwise none.</summary>
+    public LeaseId LeaseOf(string path) => kv.Get(V2Keys.Of(path))?.Lease ?? LeaseId.None;
+
     /// <summary>Creates an error with this state's index.</summary>
     public V2Error Error(V2ErrorCode code, string cause) => new(code, cause, Index);
 

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Kv.Actors.Admission;
 using Kv.Actors.Clustering;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
@@ -22,7 +23,7 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
     public async Task<IClusterLease> GrantAsync(TimeSpan ttl)
     {
         var asked = MonotonicTime.Now(services.Clock);
-        var granted = Unwrap(await services.Grant((long)ttl.TotalSeconds).ConfigureAwait(false));
+        var granted = Unwrap(await services.Grant(Requester.Member, (long)ttl.TotalSeconds).ConfigureAwait(false));
         var lease = new LeaseId(granted.ID);
         return new RenewedLease(granted.ID, TimeSpan.FromSeconds(granted.TTL), asked, () => RenewAsync(lease), () => services.Revoke(lease), services.Clock);
     }
@@ -71,7 +72,7 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
             txn.Success.Add(new RequestOp { RequestTxn = new TxnRequest { Compare = { never }, Success = { put } } });
         }
 
-        var done = Unwrap(await services.Commit(txn).ConfigureAwait(false));
+        var done = Unwrap(await services.Commit(Requester.Member, txn).ConfigureAwait(false));
         return done.Succeeded ? done.Header.Revision : 0;
     }
 

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Streams;
+using Kv.Actors.Admission;
 using Kv.Actors.Apply;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
@@ -17,6 +18,7 @@ namespace Kv.Actors.Extensions;
 internal sealed class ExtensionHost : NodeFeature
 {
     private readonly NodeSetup _setup;
+    private readonly RequestGate _gate;
     private readonly LinearizableReader _reads;
     private readonly Lazy<IActorRef> _actor;
     private readonly bool _areInCluster;
@@ -25,23 +27,25 @@ internal sealed class ExtensionHost : NodeFeature
 
     /// <summary>Starts nothing yet.</summary>
     /// <param name="areInCluster">Whether the extensions run in the member's actor system in the Akka cluster, instead of the node's own.</param>
-    public ExtensionHost(RunningCore node, IReadOnlyList<ExtensionType> extensions, bool areInCluster)
+    public ExtensionHost(RunningCore node, RequestGate gate, IReadOnlyList<ExtensionType> extensions, bool areInCluster)
     {
         var (system, actors, setup, reads, leases) = (node.System, node.TopLevel, node.Setup, node.Reads, node.Leases);
-        (_setup, _reads, Types) = (setup, reads, extensions);
+        (_setup, _gate, _reads, Types) = (setup, gate, reads, extensions);
         var services = new ExtensionServices(
             setup.Member.PublishedState, setup.Member.Status, setup.Shared.Clock, setup.Shared.Executor, setup.Shared.Metrics.Extensions)
         {
             MaxRequests = setup.Settings.MaxExtensionWrites,
+            Refusals = setup.Refusals,
             Memory = MemoryGuard.OfProcess(),
             Read = reads.LinearizableAsync,
             Commit = CommitAsync,
-            Grant = ttl =>
-                ProposeAsync<LeaseGrantResponse>(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = leases.NextId().Value, TTL = ttl } }),
+            Grant = (requester, ttl) => ProposeAsync<LeaseGrantResponse>(
+                requester, new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = leases.NextId().Value, TTL = ttl } }),
             KeepAlive = leases.KeepAliveAsync,
             Peers = setup.Member.Connected,
             Audience = setup.Member.Audience,
-            Revoke = lease => ProposeAsync<LeaseRevokeResponse>(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } }),
+            Revoke = lease => ProposeAsync<LeaseRevokeResponse>(
+                Requester.Member, new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } }),
         };
         Services = services;
         _areInCluster = areInCluster;
@@ -129,7 +133,7 @@ internal sealed class ExtensionHost : NodeFeature
         static bool IsPartOf(Type? type, Type actor) => type is not null && (type == actor || IsPartOf(type.DeclaringType, actor));
     }
 
-    private async Task<Outcome<TxnResponse>> CommitAsync(TxnRequest txn)
+    private async Task<Outcome<TxnResponse>> CommitAsync(Requester requester, TxnRequest txn)
     {
         var error = RequestValidation.CheckTxn(txn, int.MaxValue);    // the limit of operations is for clients
         if (error != KvError.None)
@@ -139,7 +143,7 @@ internal sealed class ExtensionHost : NodeFeature
 
         if (!RequestValidation.IsReadOnly(txn))
         {
-            return await ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = txn }).ConfigureAwait(false);
+            return await ProposeAsync<TxnResponse>(requester, new InternalRaftRequest { Txn = txn }).ConfigureAwait(false);
         }
 
         var root = await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);
@@ -151,6 +155,6 @@ internal sealed class ExtensionHost : NodeFeature
         return root.Ok ? KvApplier.ReadTxn(root.Value.Kv, txn) : root.Error;
     }
 
-    private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request)
-        where TResponse : class => _setup.Proposer.ProposeWithoutPermissionsAsync<TResponse>(request);
+    private Task<Outcome<TResponse>> ProposeAsync<TResponse>(Requester requester, InternalRaftRequest request)
+        where TResponse : class => _gate.WriteAsync<TResponse>(new Write(request, requester, Caller: null));
 }

@@ -1,3 +1,4 @@
+using Kv.Actors.Admission;
 using Kv.Actors.Lease;
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
@@ -24,6 +25,9 @@ internal sealed record ExtensionServices(
     /// <summary>Maximum number of writes that an extension may have in flight.</summary>
     public required int MaxRequests { get; init; }
 
+    /// <summary>Counts the writes beyond <see cref="MaxRequests"/>.</summary>
+    public required Refusals Refusals { get; init; }
+
     /// <summary>Finds the extension that takes too much memory.</summary>
     public required MemoryGuard Memory { get; init; }
 
@@ -31,10 +35,10 @@ internal sealed record ExtensionServices(
     public required Func<CancellationToken, ValueTask<Outcome<StoreRoot>>> Read { get; init; }
 
     /// <summary>Replicates a transaction.</summary>
-    public required Func<TxnRequest, Task<Outcome<TxnResponse>>> Commit { get; init; }
+    public required Func<Requester, TxnRequest, Task<Outcome<TxnResponse>>> Commit { get; init; }
 
     /// <summary>Grants a lease with a TTL in seconds.</summary>
-    public required Func<long, Task<Outcome<LeaseGrantResponse>>> Grant { get; init; }
+    public required Func<Requester, long, Task<Outcome<LeaseGrantResponse>>> Grant { get; init; }
 
     /// <summary>Renews a lease.</summary>
     public required Func<LeaseId, ValueTask<KeepAliveReply>> KeepAlive { get; init; }

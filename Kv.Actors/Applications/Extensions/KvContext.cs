@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Akka.Util;
+using Kv.Actors.Admission;
 using Kv.Actors.Dispatch;
 using Kv.Actors.Model;
 
@@ -62,6 +63,8 @@ public sealed class KvContext
 
     /// <summary>Runs streams on the extension's own thread, so that a blocking stream does not delay anything else.</summary>
     public IMaterializer Materializer => _materializer.Value;
+
+    private Requester Requester => Requester.InProcess(RequesterKind.Extension, _name);
 
     /// <summary>Reads a state that includes every write acknowledged before the call, by any member.</summary>
     /// <exception cref="KvException">There is no leader, or it did not answer in time.</exception>
@@ -126,7 +129,7 @@ public sealed class KvContext
     private async Task<KvTxnResult> CommitTxnAsync(KvTxn txn)
     {
         ArgumentNullException.ThrowIfNull(txn);
-        var done = await WriteAsync(() => _services.Commit(txn.Request.Clone())).ConfigureAwait(false);
+        var done = await WriteAsync(() => _services.Commit(Requester, txn.Request.Clone())).ConfigureAwait(false);
         return new KvTxnResult(done.Succeeded, done.Header.Revision);
     }
 
@@ -134,7 +137,7 @@ public sealed class KvContext
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(ttl, TimeSpan.FromSeconds(2));
         var asked = MonotonicTime.Now(_services.Clock);
-        var granted = await WriteAsync(() => _services.Grant((long)ttl.TotalSeconds)).ConfigureAwait(false);
+        var granted = await WriteAsync(() => _services.Grant(Requester, (long)ttl.TotalSeconds)).ConfigureAwait(false);
         return new KvLease(_services, new LeaseId(granted.ID), TimeSpan.FromSeconds(granted.TTL), asked, _ended.Token);
     }
 
@@ -144,7 +147,8 @@ public sealed class KvContext
     {
         if (!_requests.TryBegin())
         {
-            throw new KvException(KvError.RequestTooManyRequests);
+            _services.Refusals.Count(Refusal.ExtensionWrites.Limit);
+            throw new KvException(Refusal.ExtensionWrites.Error);
         }
 
         try

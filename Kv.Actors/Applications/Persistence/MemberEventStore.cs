@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Google.Protobuf;
+using Kv.Actors.Admission;
 using Kv.Actors.Events;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
@@ -129,7 +130,7 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     private static async Task<Outcome<TxnResponse>> ProposeAsync(ExtensionServices services, TxnRequest request)
     {
         var sent = Route();
-        var answer = services.Commit(request);
+        var answer = services.Commit(Requester.InProcess(RequesterKind.Extension, "persistent actors"), request);
         var isAnswered = await LeaderRoute.IsAnsweredAsync(answer, sent, Route, services.Clock).ConfigureAwait(false);
         if (isAnswered)
         {

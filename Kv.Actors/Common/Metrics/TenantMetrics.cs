@@ -11,6 +11,9 @@ internal sealed class TenantMetrics
         QuotaBytes = Add("kvactors_tenant_quota_bytes", "The tenant's quota in bytes; 0 for none.");
         HeldByOthers = Add("kvactors_tenant_full_by_other_claims", "1 if the tenant is at its quota only because of history that others claim.");
         Keys = Add("kvactors_tenant_keys", "Number of the tenant's keys.");
+        KeyMemoryBytes = Add("kvactors_tenant_key_memory_bytes", "Memory of the tenant's keys and their versions.");
+        KeyMemoryShareBytes = Add("kvactors_tenant_key_memory_share_bytes", "Memory of keys at which the tenant's writes are refused now.");
+        LeaseShare = Add("kvactors_tenant_lease_share", "Number of leases at which the tenant gets no more now.");
         Leases = Add("kvactors_tenant_leases", "Number of leases and sessions of the tenant's users.");
         Watchers = Add("kvactors_tenant_watchers", "Number of the tenant's watches and blocking queries on this member.");
         Connections = Add("kvactors_tenant_connections", "Number of the tenant's connections to this member.");
@@ -45,6 +48,12 @@ internal sealed class TenantMetrics
     public MetricFamily<Gauge> HeldByOthers { get; }
 
     public MetricFamily<Gauge> Keys { get; }
+
+    public MetricFamily<Gauge> KeyMemoryBytes { get; }
+
+    public MetricFamily<Gauge> KeyMemoryShareBytes { get; }
+
+    public MetricFamily<Gauge> LeaseShare { get; }
 
     public MetricFamily<Gauge> Leases { get; }
 

@@ -260,4 +260,7 @@ public enum KvError
 
     /// <summary>The member has no memory for another streaming call of this connection.</summary>
     TooManyStreams,
+
+    /// <summary>A write has found no room among the member's proposals in time. It has changed nothing, and may be repeated.</summary>
+    WriteNotStarted,
 }

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Kv.Actors.Apply;
-using Kv.Actors.Auth;
 using Kv.Actors.Lease;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
@@ -8,33 +7,18 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
-using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
 
 namespace Kv.Actors.Requests;
 
-/// <summary>Replicates requests on behalf of the gateway, the lessor and extensions. Thread-safe.</summary>
-internal sealed class Proposer(
-    ProposalTable waiting, NodeStatus status, PublishedState published, long quotaBytes, int maxRequestBytes, long minLeaseTtlSeconds, TimeProvider clock)
+/// <summary>Encodes requests and hands them to Raft: those that the request gate has admitted, and those of the node itself. Thread-safe.</summary>
+internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int maxRequestBytes, TimeProvider clock)
 {
-    /// <summary>Requests up to this size are limited only by their number, so that large ones do not keep them out.</summary>
-    private const int SmallRequestBytes = 2048;
-
     private readonly Lock _gate = new();
     private readonly RequestMemory _memory = new();
     private Task<Outcome<AlarmResponse>>? _raising;
     private volatile IActorRef? _raft;
     private volatile bool _stopped;
-
-    /// <summary>Quota of persisted events, in bytes.</summary>
-    public long EventQuotaBytes { get; init; } = long.MaxValue / 2;
-
-    /// <summary>This member's limit for the memory of keys. See <see cref="KeyMemoryLimit"/>.</summary>
-    public long KeyMemoryBytes { get; init; } = long.MaxValue;
-
-    public MemoryBudget Memory { get; init; } = new(long.MaxValue);
-
-    public LeaseLimit Leases { get; init; } = new(new SharedLimit(int.MaxValue));
 
     /// <summary>Number of proposals that wait for an answer.</summary>
     public long Waiting => waiting.Count;
@@ -52,108 +36,12 @@ internal sealed class Proposer(
         waiting.FailAll(KvError.Stopped);
     }
 
-    /// <summary>Replicates a client's request and returns the result of applying it, or the error if it was not accepted.</summary>
-    /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
-    /// <param name="caller">The user whose permissions are checked when the request is applied.</param>
-    /// <param name="turn">Ends with the request.</param>
-    public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller caller, Turn? turn = null)
-        where TResponse : class
-    {
-        ArgumentNullException.ThrowIfNull(caller);
-        var header = new RequestHeader { User = caller.User, AuthRevision = caller.Revision, ClientUser = caller.Origin?.User ?? "" };
-        var answer = request.LeaseGrant is null || caller.Origin is { IsExempt: true }
-            ? AdmitAsync<TResponse>(request, header, turn)
-            : GrantAsync<TResponse>(request, header, turn, client: $"{caller.Origin?.Address} {caller.Origin?.User ?? caller.User}");
-        if (answer.IsCompleted)
-        {
-            turn?.Dispose();                                   // a refused request has no proposal that would end it
-        }
-
-        return answer;
-    }
-
-    /// <summary>Replicates a request of an extension or an adapter. Alarms, quota and load limits apply as for a client; permissions do not.</summary>
-    /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
-    /// <param name="user">The client's user, for log lines and as the owner of a lease.</param>
-    public Task<Outcome<TResponse>> ProposeWithoutPermissionsAsync<TResponse>(InternalRaftRequest request, string user = "")
-        where TResponse : class => AdmitAsync<TResponse>(request, new RequestHeader { Internal = true, ClientUser = user }, turn: null);
-
-    private Task<Outcome<TResponse>> GrantAsync<TResponse>(InternalRaftRequest request, RequestHeader header, Turn? turn, string client)
-        where TResponse : class
-    {
-        var leases = published.Current.Kv.Stats.Leases;
-        if (!Leases.Admits(client, leases))
-        {
-            return Refused<TResponse>(KvError.TooManyLeases);
-        }
-
-        var lease = new LeaseId(request.LeaseGrant.ID);
-        var answer = AdmitAsync<TResponse>(request, header, turn);
-        Leases.Add(client, leases, () => answer.IsCompleted && !(answer.Result.Ok && published.Current.LeaseKeys.Contains(lease)));
-        return answer;
-    }
-
-    private Task<Outcome<TResponse>> AdmitAsync<TResponse>(InternalRaftRequest request, RequestHeader header, Turn? turn)
-        where TResponse : class
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        if (request.LeaseGrant is { } grant)
-        {
-            grant.TTL = Math.Max(grant.TTL, minLeaseTtlSeconds);       // raised before it is applied, because the minimum may differ between members
-        }
-
-        if (RequestValidation.CheckName(request) is var tooLong and not KvError.None)
-        {
-            return Refused<TResponse>(tooLong);
-        }
-
-        var lacksRoom = waiting.Bytes >= MemoryBudget.OfProcess.WaitingWriteBytes && request.CalculateSize() > SmallRequestBytes;
-        if (lacksRoom || status.CommitIndex > status.AppliedIndex + Limits.MaxApplyGap)
-        {
-            return Refused<TResponse>(KvError.RequestTooManyRequests);
-        }
-
-        var root = published.Current;
-        var refusal = WriteAdmission.Check(request, root.Takeover, root.Alarms);
-        var cost = WriteCost.Of(request);
-        var lacksMemory = cost != default && KeyMemoryLimit.Of(root.Members, status.Self, KeyMemoryBytes).IsReachedBy(root.Kv.Stats);
-        if (refusal == KvError.None && lacksMemory)
-        {
-            return Refused<TResponse>(KvError.NoSpace);        // the store raises the alarm
-        }
-
-        if (refusal == KvError.None && WriteAdmission.IsOverQuota(cost, root.Kv.Stats, quotaBytes))
-        {
-            turn?.Dispose();
-            return NoSpaceAsync<TResponse>();
-        }
-
-        if (refusal == KvError.None && WriteAdmission.IsOverEventQuota(cost, root.Kv.Stats, EventQuotaBytes))
-        {
-            return Refused<TResponse>(KvError.EventsFull);
-        }
-
-        if (refusal == KvError.None && request.Txn is { } txn && TxnValueLimit.IsTooMuch(root.Kv, txn))
-        {
-            return Refused<TResponse>(KvError.TooManyOps);
-        }
-
-        if (refusal == KvError.None && TxnResponseLimit.IsTooMuch<TResponse>(root.Kv, request, Memory))
-        {
-            return Refused<TResponse>(KvError.AnswerTooLarge);
-        }
-
-        if (request.BodyCase is InternalRaftRequest.BodyOneofCase.LeaseGrant or InternalRaftRequest.BodyOneofCase.Module)
-        {
-            var user = header.ClientUser.Length > 0 ? header.ClientUser : header.User;
-            header.Tenant = root.Tenants.OfUser(user)?.Id ?? 0;
-        }
-
-        // Another member may have acknowledged the clearing of an alarm that is not applied here yet. Applying the request checks again.
-        return refusal != KvError.None && status.Raft.IsLeader && (status.IsAloneAndCurrent(root) || root.AppliedIndex >= status.HighestPossibleCommit)
-            ? Refused<TResponse>(refusal)
-            : ProposeAsync<TResponse>(request, header, term: 0, turn);
-    }
+    /// <summary>Replicates a request that the gate has admitted.</summary>
+    /// <param name="turn">Ends with the proposal.</param>
+    /// <param name="answer">The result of applying it. It completes only if the request was accepted.</param>
+    /// <returns>None, or why it was not accepted.</returns>
+    public KvError ProposeAdmitted<TResponse>(InternalRaftRequest request, RequestHeader header, Turn? turn, out Task<Outcome<TResponse>> answer)
+        where TResponse : class => Propose(request, header, term: 0, turn, out answer);
 
     /// <summary>Replicates the node's own request. It needs no permissions, and is accepted even while the log is being replayed.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
@@ -188,7 +76,14 @@ internal sealed class Proposer(
         return Send(proposal, maxRequestBytes) is var refused and not KvError.None ? Task.FromResult<Outcome<MemberSet>>(refused) : proposal.Answered;
     }
 
-    private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, RequestHeader header, ulong term, Turn? turn = null)
+    private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, RequestHeader header, ulong term)
+        where TResponse : class
+    {
+        var error = Propose<TResponse>(request, header, term, turn: null, out var answer);
+        return error == KvError.None ? answer : Task.FromResult<Outcome<TResponse>>(error);
+    }
+
+    private KvError Propose<TResponse>(InternalRaftRequest request, RequestHeader header, ulong term, Turn? turn, out Task<Outcome<TResponse>> answer)
         where TResponse : class
     {
         header.Id = waiting.NextId().Value;
@@ -196,7 +91,8 @@ internal sealed class Proposer(
         var proposal = new Proposal<TResponse>(request, MonotonicTime.Now(clock), RequestEncoder.Encode(request, _memory)) { RequiredTerm = term, Turn = turn };
         // A takeover step may contain the largest request that the other etcd accepted, plus the changes before it.
         var maxBytes = request.BodyCase == InternalRaftRequest.BodyOneofCase.Takeover ? RequestValidation.MaxMessageBytes(maxRequestBytes) : maxRequestBytes;
-        return Send(proposal, maxBytes) is var refused and not KvError.None ? Refused<TResponse>(refused) : proposal.Answered;
+        answer = proposal.Answered;
+        return Send(proposal, maxBytes);
     }
 
     private KvError Send(Proposal proposal, int maxBytes)
@@ -239,14 +135,6 @@ internal sealed class Proposer(
                 new InternalRaftRequest { LeaseCheckpoint = request }, new RequestHeader { Internal = true }, (ulong)term).ConfigureAwait(false)).Error;
         });
 
-    /// <summary>Raises the alarm and refuses a request that exceeds this member's quota. The request does not enter the log.</summary>
-    private async Task<Outcome<TResponse>> NoSpaceAsync<TResponse>()
-        where TResponse : class
-    {
-        await RaiseNoSpaceAsync().ConfigureAwait(false);
-        return KvError.NoSpace;
-    }
-
     /// <summary>Raises the NOSPACE alarm for this member. Concurrent requests share one proposal.</summary>
     public Task<Outcome<AlarmResponse>> RaiseNoSpaceAsync()
     {
@@ -272,7 +160,4 @@ internal sealed class Proposer(
             MemberID = member,
         },
     });
-
-    private static Task<Outcome<TResponse>> Refused<TResponse>(KvError error)
-        where TResponse : class => Task.FromResult<Outcome<TResponse>>(error);
 }

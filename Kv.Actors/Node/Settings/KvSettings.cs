@@ -187,6 +187,12 @@ public sealed record KvSettings
     /// <summary>Limit of callers that wait for consensus.</summary>
     public required int MaxWaitingProposals { get; init; }
 
+    /// <summary>Whether writes beyond <see cref="MaxWaitingProposals"/> wait. They are refused if the operator has set that limit.</summary>
+    internal bool QueuesProposals { get; init; }
+
+    /// <summary>The bound of all proposals. Beyond an automatic limit it has room for the member's own, which do not wait.</summary>
+    internal int ProposalCapacity => QueuesProposals ? MaxWaitingProposals + 4096 : MaxWaitingProposals;
+
     /// <summary>The time that a start waits for another process to release the data directory.</summary>
     public required TimeSpan DataDirWait { get; init; }
 
@@ -355,6 +361,7 @@ public sealed record KvSettings
             SlowApply = NotNegative(config, "kv.log.warning-apply-duration") is var slow && slow > TimeSpan.Zero ? slow : TimeSpan.MaxValue,
             ApplyTurn = NotNegative(config, "kv.store.apply-turn"),
             MaxWaitingProposals = CountOrAuto(config, "kv.raft.max-waiting-proposals", memory.WaitingWrites),
+            QueuesProposals = IsAuto(config, "kv.raft.max-waiting-proposals"),
             RollbackMarkInterval = Positive(config, "kv.raft.rollback-mark-interval"),
             DataDirWait = NotNegative(config, "kv.data-dir-wait"),
             CatchUpEntries = AtLeast(config, "kv.raft.catch-up-entries", 1),

@@ -98,7 +98,7 @@ public static class SettingReader
         return value >= TimeSpan.Zero && value <= most ? value : throw Refuse(key, config.GetString(key), what);
     }
 
-    private static bool IsAuto(Config config, string key) => config.GetString(key) == "auto";
+    internal static bool IsAuto(Config config, string key) => config.GetString(key) == "auto";
 
     private static TimeSpan Time(Config config, string key) => Read(config, key, static (config, key) => config.GetTimeSpan(key), "a time, such as 10s");
 

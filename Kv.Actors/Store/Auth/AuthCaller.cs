@@ -9,7 +9,4 @@ public sealed record AuthCaller(string User, ulong Revision)
 {
     /// <summary>The identity of a client without credentials, and of every client while auth is disabled.</summary>
     public static readonly AuthCaller Anonymous = new("", 0);
-
-    /// <summary>The client behind the request; null if nothing more is known about it.</summary>
-    internal RequestOrigin? Origin { get; init; }
 }

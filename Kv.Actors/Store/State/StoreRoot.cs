@@ -64,4 +64,18 @@ public sealed record StoreRoot(
     /// <returns>As <see cref="AuthState.CheckAdmin"/>, or <see cref="KvError.TakeoverCopying"/>.</returns>
     public KvError CheckAdmin(AuthCaller caller) =>
         Takeover.Phase == TakeoverPhase.Copying && !Auth.IsEnabled ? KvError.TakeoverCopying : Auth.CheckAdmin(caller);
+
+    /// <summary>Finds the tenant for which a user's requests and leases count: the one that names the user, or else one whose role the user has.</summary>
+    internal Tenant? TenantOf(string user)
+    {
+        if (Tenants.OfUser(user) is { } named)
+        {
+            return named;
+        }
+
+        return !Tenants.IsEmpty && Auth.Users.TryGetValue(user, out var known) && !known.IsAdmin ? Tenants.OfRoles(known.Roles) : null;
+    }
+
+    /// <summary>Finds the tenant of a request: by its user, or by its first key if it has no user.</summary>
+    internal Tenant? TenantOf(string user, ReadOnlySpan<byte> key) => user.Length > 0 ? TenantOf(user) : Tenants.OfKey(key);
 }

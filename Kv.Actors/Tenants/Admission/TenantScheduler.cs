@@ -29,26 +29,43 @@ internal sealed class TenantScheduler(TenantLimits limits, TimeProvider clock, B
         }
     }
 
-    /// <summary>Waits for a request's turn.</summary>
-    /// <param name="aborted">Returns the token of the client's call. It is called only for a request that waits.</param>
-    public ValueTask<Turn> EnterAsync(Tenant? tenant, TimeSpan weight, Func<CancellationToken>? aborted = null)
+    /// <summary>Waits for the turn of a request that cannot be cancelled.</summary>
+    public ValueTask<Turn> EnterAsync(Tenant? tenant, TimeSpan weight) =>
+        TryEnter(tenant, weight, out var turn) ? ValueTask.FromResult(turn) : WaitAsync(turn, CancellationToken.None);
+
+    /// <summary>Starts a request if it need not wait. Otherwise, pass the turn to <see cref="WaitAsync"/>.</summary>
+    public bool TryEnter(Tenant? tenant, TimeSpan weight, out Turn turn)
     {
-        Turn turn;
         lock (_gate)
         {
             var now = Now;
             turn = new Turn(this, QueueOf(tenant), weight);
             _share.Arrive(turn.Queue, now);
-            if (_share.TryStart(turn, now))
+            return _share.TryStart(turn, now);
+        }
+    }
+
+    /// <summary>Queues a request that could not start.</summary>
+    public ValueTask<Turn> WaitAsync(Turn turn, CancellationToken aborted)
+    {
+        turn.Aborted = aborted;
+        List<Turn>? ready;
+        lock (_gate)
+        {
+            if (_isClosed || turn.Queue.Waiting >= limits.MaxWaiting)
             {
+                turn.Error = _isClosed ? KvError.Stopped : KvError.RequestTooManyRequests;
+                turn.Queue.Refusals++;
                 return ValueTask.FromResult(turn);
             }
+
+            turn.Waiter = executor.Promise<Turn>();
+            turn.Queue.Add(turn);
+            ready = TakeReady(turn.Queue, Now);
         }
 
-        // A request that is made after its client has gone cleans up, such as the key of an abandoned lock. It must run.
-        var token = aborted?.Invoke() ?? CancellationToken.None;
-        turn.Aborted = token.IsCancellationRequested ? CancellationToken.None : token;
-        return WaitAsync(turn);
+        Wake(ready);
+        return new ValueTask<Turn>(turn.Waiter.Task);
     }
 
     /// <summary>Counts a request that never waits, such as a renewal.</summary>
@@ -61,11 +78,12 @@ internal sealed class TenantScheduler(TenantLimits limits, TimeProvider clock, B
     }
 
     /// <summary>Adds to a tenant's counters, without making it active.</summary>
-    public void Count(Tenant? tenant, int requests = 0, int refusals = 0)
+    /// <param name="tenant">Its id; 0 for the clients without one.</param>
+    public void Count(int tenant, int requests = 0, int refusals = 0)
     {
         lock (_gate)
         {
-            var queue = QueueOf(tenant);
+            var queue = _share.QueueOf(tenant);
             queue.Requests += requests;
             queue.Refusals += refusals;
         }
@@ -159,27 +177,6 @@ internal sealed class TenantScheduler(TenantLimits limits, TimeProvider clock, B
     private static void Wake(List<Turn>? turns) => turns?.ForEach(static turn => turn.Waiter!.TrySetResult(turn));
 
     private TenantQueue QueueOf(Tenant? tenant) => _share.QueueOf(tenant?.Id ?? 0);
-
-    private ValueTask<Turn> WaitAsync(Turn turn)
-    {
-        List<Turn>? ready;
-        lock (_gate)
-        {
-            if (_isClosed || turn.Queue.Waiting >= limits.MaxWaiting)
-            {
-                turn.Error = _isClosed ? KvError.Stopped : KvError.RequestTooManyRequests;
-                turn.Queue.Refusals++;
-                return ValueTask.FromResult(turn);
-            }
-
-            turn.Waiter = executor.Promise<Turn>();
-            turn.Queue.Add(turn);
-            ready = TakeReady(turn.Queue, Now);
-        }
-
-        Wake(ready);
-        return new ValueTask<Turn>(turn.Waiter.Task);
-    }
 
     /// <summary>Takes the requests that stop waiting, and sets a timer for the others if their tenant has used up its share.</summary>
     private List<Turn>? TakeReady(TenantQueue queue, MonotonicTime now)

@@ -19,6 +19,13 @@ internal sealed class Turn(TenantScheduler scheduler, TenantQueue queue, TimeSpa
     /// <summary>Sets the cost of a read that has built its response: the measured time, and an estimate for sending the response.</summary>
     public void EndRead(long keys, long bytes) => Measured = scheduler.Now.Since(Since) + RequestWeight.OfRead(keys, bytes);
 
+    /// <summary>Counts further requests of this turn, and refusals. A refusal has a cost too, which slows down a client that retries at once.</summary>
+    public void Count(int requests, int refusals)
+    {
+        Measured = refusals == 0 ? Measured : Weight + RequestWeight.OfRefusal;
+        scheduler.Count(Queue.Id, requests, refusals);
+    }
+
     /// <inheritdoc/>
     public void Dispose() => scheduler.End(this);
 }

@@ -7,7 +7,7 @@ namespace Kv.Actors.Tenants.Records;
 /// <summary>All tenants, as part of the replicated state. Immutable.</summary>
 internal sealed record TenantSet
 {
-    private readonly Dictionary<string, Tenant> _byUser = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Tenant> _byUser = new(StringComparer.Ordinal), _byRole = new(StringComparer.Ordinal);
     private readonly KeyRangeMap<Tenant> _byKey;
 
     private TenantSet(int version, IEnumerable<Tenant> tenants, ImmutableDictionary<int, long> compacted)
@@ -18,6 +18,7 @@ internal sealed record TenantSet
         _byKey = new KeyRangeMap<Tenant>(All.SelectMany(TenantKeys.Of, static (tenant, range) => (range, tenant)));
         foreach (var tenant in All)
         {
+            _byRole[tenant.RoleName] = tenant;
             foreach (var user in tenant.Users)
             {
                 _byUser[user] = tenant;
@@ -67,12 +68,24 @@ internal sealed record TenantSet
 
     public Tenant? Find(int id) => All.FirstOrDefault(tenant => tenant.Id == id);
 
+    /// <summary>Finds the tenant whose definition names a user.</summary>
     public Tenant? OfUser(string user) => _byUser.TryGetValue(user, out var tenant) ? tenant : null;
 
     public Tenant? OfKey(ReadOnlySpan<byte> key) => _byKey.Find(key);
 
-    /// <summary>Finds the tenant of a request: by its user, or by its first key if it has no user.</summary>
-    public Tenant? OfRequest(string user, ReadOnlySpan<byte> key) => user.Length > 0 ? OfUser(user) : OfKey(key);
+    /// <summary>Finds the tenant of a user's first role that is a tenant's.</summary>
+    public Tenant? OfRoles(ImmutableArray<string> roles)
+    {
+        foreach (var role in roles)
+        {
+            if (_byRole.TryGetValue(role, out var tenant))
+            {
+                return tenant;
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Returns the revision of a tenant's last compaction; 0 without one.</summary>
     public long CompactedBy(Tenant tenant) => Compacted.GetValueOrDefault(tenant.Id);

@@ -22,6 +22,9 @@ internal sealed class TenantSpace
         return account.Keys.Bytes + ((long)account.Leases * LeaseBytes);
     }
 
+    /// <summary>Returns the memory of a tenant's keys and their versions.</summary>
+    public long MemoryBytesOf(Tenant tenant) => _accounts[tenant.Id].Keys.MemoryBytes;
+
     public int LeasesOf(Tenant tenant) => _accounts[tenant.Id].Leases;
 
     public IReadOnlyList<KeyRange> RangesOf(Tenant tenant) => _accounts[tenant.Id].Keys.Ranges;

@@ -36,6 +36,7 @@ internal static class TenantText
         ["Subtrees", Joined(tenant.Subtrees)],
         ["Users", Joined(tenant.Users)],
         ["History", HistoryOf(tenant)],
+        ["Shares", SharesOf(tenant)],
         .. _columns.Skip(1).Select(column => new[] { column.Title, column.Value(tenant) }),
     ]);
 
@@ -43,8 +44,13 @@ internal static class TenantText
     {
         { Full: false } => "ok",
         { HeldBy: { } claimant } => $"full: its history is claimed by {claimant}",
+        { UsedUpShare: { } resource } => $"full: it has used its share of the {resource}",
         _ => "full",
     };
+
+    private static string SharesOf(TenantReport tenant) => tenant is { KeyMemoryShareBytes: 0, LeaseShare: 0 }
+        ? "none"
+        : $"{ByteSize.Format(tenant.KeyMemoryBytes)} of {ByteSize.Format(tenant.KeyMemoryShareBytes)} of memory, {tenant.Leases} of {tenant.LeaseShare} leases";
 
     private static string HistoryOf(TenantReport tenant) => tenant switch
     {

@@ -1,10 +1,12 @@
 using Grpc.Core;
+using Kv.Actors.Admission;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
+using Kv.Actors.Tenants.Admission;
 using Kv.Actors.Watch;
 using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
@@ -21,6 +23,9 @@ namespace Kv.Gateway.Auth;
 public sealed class RequestAuthorizer
 {
     private const string TokenHeader = "token", AuthorizationHeader = "authorization", GatewayHeader = "grpcgateway-accept", Bearer = "Bearer ";
+
+    private static readonly CallReader _calls = new(
+        static call => ((ServerCallContext)call).PeerWithoutPort(), static call => ((ServerCallContext)call).CancellationToken, KvError.WriteNotStarted);
 
     private readonly KvNode _node;
     private readonly TimeProvider _clock;
@@ -111,6 +116,16 @@ public sealed class RequestAuthorizer
         return user;
     }
 
+    /// <summary>Waits until the gate admits a read. Returns null if the read needs no turn.</summary>
+    /// <exception cref="RpcException">The read is refused.</exception>
+    internal async ValueTask<Turn?> EnterReadAsync(ServerCallContext context, StoreRoot root, Demand demand)
+    {
+        var requester = new Requester(RequesterKind.Client, NoteUser(context, root), context, _calls);
+        var turn = await _node.Gate.EnterReadAsync(root, requester, demand).ConfigureAwait(false);
+        turn?.Error.ThrowIfError();
+        return turn;
+    }
+
     /// <summary>Finds the keys that a call may access in the state that it is served from.</summary>
     public KvError FindAccess(ServerCallContext context, AuthState state, out KeyAccess access)
     {
@@ -193,7 +208,7 @@ public sealed class RequestAuthorizer
     private async Task<TResponse> ProposeWithoutUserAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
         where TResponse : class
     {
-        var outcome = await _node.ProposeAsync<TResponse>(request, WithOrigin(AuthCaller.Anonymous, request, context)).ConfigureAwait(false);
+        var outcome = await _node.WriteAsync<TResponse>(WriteOf(AuthCaller.Anonymous, request, context)).ConfigureAwait(false);
         return outcome.Error == KvError.UserEmpty ? await ProposeAsUserAsync<TResponse>(request, context).ConfigureAwait(false) : outcome.OrThrow();
     }
 
@@ -208,7 +223,7 @@ public sealed class RequestAuthorizer
         {
             var root = (await FindRootAsync(context, linearizable: false).ConfigureAwait(false)).OrThrow();
             var caller = FindCaller(context, root.Auth).OrThrow();
-            var outcome = await _node.ProposeAsync<TResponse>(request, WithOrigin(caller, request, context)).ConfigureAwait(false);
+            var outcome = await _node.WriteAsync<TResponse>(WriteOf(caller, request, context)).ConfigureAwait(false);
             if (outcome.Error != KvError.AuthOldRevision || caller.Revision <= asked)
             {
                 return outcome.OrThrow();
@@ -218,17 +233,14 @@ public sealed class RequestAuthorizer
         }
     }
 
-    /// <summary>Names the client of a lease, and lets a write that waits for its tenant's turn be dropped when its client has gone.</summary>
-    private AuthCaller WithOrigin(AuthCaller caller, InternalRaftRequest request, ServerCallContext context)
+    private Write WriteOf(AuthCaller caller, InternalRaftRequest request, ServerCallContext context)
     {
-        var address = request.LeaseGrant is null ? null : context.PeerWithoutPort();
-        if (_node.PublishedState.Current.Tenants.IsEmpty)
+        if (!_node.PublishedState.Current.Tenants.IsEmpty)
         {
-            return address is null ? caller : caller with { Origin = new RequestOrigin(Address: address) };
+            TenantConnections.Note(_node, caller.User, context.Features());
         }
 
-        TenantConnections.Note(_node, caller.User, context.Features());
-        return caller with { Origin = new RequestOrigin(Aborted: context.Aborted, Address: address) };
+        return new Write(request, new Requester(RequesterKind.Client, caller.User, context, _calls), caller);
     }
 
     private static string? TokenOf(ServerCallContext context)

@@ -32,6 +32,8 @@ internal sealed class V2Endpoints(StoreClient client, V2Store store, V2Watches w
         }
     }
 
+    private static UnrestrictedCaller CallerOf(HttpContext http) => new(http.RequestAborted) { Origin = $"{http.Connection.RemoteIpAddress} (v2)" };
+
     private static int StatusOf(V2ErrorCode code) => code switch
     {
         V2ErrorCode.KeyNotFound => StatusCodes.Status404NotFound,
@@ -81,7 +83,7 @@ internal sealed class V2Endpoints(StoreClient client, V2Store store, V2Watches w
 
     private async Task<AdapterError?> GetAsync(HttpContext http, V2Request request)
     {
-        var found = await store.GetAsync(request, http.RequestAborted).ConfigureAwait(false);
+        var found = await store.GetAsync(CallerOf(http), request).ConfigureAwait(false);
         if (found.Ok)
         {
             var (node, index) = found.Value;
@@ -98,7 +100,7 @@ internal sealed class V2Endpoints(StoreClient client, V2Store store, V2Watches w
 
     private async Task<AdapterError?> ChangeAsync(HttpContext http, V2Request request)
     {
-        var change = await store.ChangeAsync(request, http.RequestAborted).ConfigureAwait(false);
+        var change = await store.ChangeAsync(CallerOf(http), request).ConfigureAwait(false);
         if (change.Ok)
         {
             var status = change.Value is { Before: null, Action: "set" or "create" } ? StatusCodes.Status201Created : StatusCodes.Status200OK;

@@ -18,9 +18,6 @@ internal static class CallContextExtensions
     /// <summary>Returns the user named by the client's certificate; null when certificates do not identify users.</summary>
     public static string? CertificateName(this ServerCallContext context) => context.Features()?.Get<ClientCertificate>()?.CommonName;
 
-    /// <summary>Returns the call's token. As a delegate, it creates the token only when that is needed, and allocates no closure.</summary>
-    public static CancellationToken Aborted(this ServerCallContext context) => context.CancellationToken;
-
     /// <summary>Sets the features of the client's connection, for a call that did not come through <see cref="GrpcServer"/>.</summary>
     public static ServerCallContext With(this ServerCallContext context, IFeatureCollection features)
     {

@@ -18,9 +18,10 @@ const named = (detailsOf) => ({
   cell: (tenant) => [userText(tenant.name), h('span.who', detailsOf(tenant).map(userText))],
 });
 
-function status({ full, heldBy }) {
+function status({ full, heldBy, usedUpShare }) {
   if (!full) return h('span.status.passing', 'ok');
-  return [h('span.status.critical', 'full'), heldBy ? [' Its history is claimed by ', userText(heldBy), '.'] : null];
+  const share = usedUpShare ? ` It has used its share of the ${usedUpShare}.` : null;
+  return [h('span.status.critical', 'full'), heldBy ? [' Its history is claimed by ', userText(heldBy), '.'] : share];
 }
 
 function history({ historySeconds, claimedRevision }) {
@@ -33,7 +34,7 @@ const spaceTable = () => table({
   keyOf: (tenant) => tenant.name,
   columns: [
     named((tenant) => [...tenant.prefixes, ...tenant.subtrees]),
-    { head: 'Status', isLong: true, value: ({ full, heldBy }) => [full, heldBy], cell: status },
+    { head: 'Status', isLong: true, value: ({ full, heldBy, usedUpShare }) => [full, heldBy, usedUpShare], cell: status },
     column('Size with history', (tenant) => tenant.bytes, bytes),
     column('Quota', (tenant) => tenant.quotaBytes, (quota) => (quota === 0 ? 'none' : bytes(quota))),
     column('Keys', (tenant) => tenant.keys),

@@ -50,6 +50,7 @@ internal static class CallFailures
             _ when text.Contains("not supported for learner", StringComparison.Ordinal) => CallFailure.NotSent,
             // etcd, while its leader changes: nothing was proposed.
             _ when text.Contains("raft proposal dropped", StringComparison.Ordinal) => CallFailure.NotSent,
+            StatusCode.Unavailable when text is "there is no connection available" => CallFailure.NotSent,     // the member had no room for a write
             _ when text.Contains("unhealthy cluster", StringComparison.Ordinal) => CallFailure.Refused,        // a refused membership change
             // etcd, while it stops or gives up on a request, passes these errors on without a status code.
             StatusCode.Unknown when text is "raft: stopped" or "context canceled" or "context deadline exceeded" => CallFailure.Lost,

@@ -75,7 +75,7 @@ internal sealed class MemberClient : IDisposable
     {
         StatusCode.InvalidArgument or StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.FailedPrecondition
             or StatusCode.PermissionDenied or StatusCode.ResourceExhausted => error.Status.Detail.StartsWith("etcdserver: ", StringComparison.Ordinal),
-        StatusCode.Unavailable => error.Status.Detail == "etcdserver: no leader" || WasNeverSent(error),
+        StatusCode.Unavailable => error.Status.Detail is "etcdserver: no leader" or "there is no connection available" || WasNeverSent(error),
         StatusCode.Unknown => error.Status.Detail == "etcdserver: too many requests",
         _ => false,
     };

@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 
@@ -8,7 +9,8 @@ namespace Kv.Actors.Adapters.Consul.Catalog;
 internal static class CatalogWrites
 {
     /// <summary>Commits a plan, and then revokes the leases of the check results that it has removed. If that fails, the lease expires by itself.</summary>
-    public static async Task<AdapterError?> WriteCatalogAsync(this StoreClient store, IStoreCaller caller, Func<StoreView, WritePlan> plan)
+    public static async Task<AdapterError?> WriteCatalogAsync(
+        this StoreClient store, IStoreCaller caller, Func<StoreView, WritePlan> plan, RequesterKind kind = RequesterKind.AdapterClient)
     {
         List<LeaseId> unused = [];
         var error = await store.WriteAsync(caller, view =>
@@ -16,7 +18,7 @@ internal static class CatalogWrites
             var planned = plan(view);
             unused = [.. (planned.Txn?.Success ?? []).Select(operation => LeaseFreedBy(operation, view)).Where(static lease => !lease.IsNone)];
             return planned;
-        }).ConfigureAwait(false);
+        }, kind).ConfigureAwait(false);
         foreach (var lease in error is null ? unused : [])
         {
             if (await store.RevokeLeaseAsync(lease).ConfigureAwait(false) is not null)

@@ -1,5 +1,6 @@
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 
 namespace Kv.Actors.Adapters.Consul.Catalog;
@@ -30,7 +31,7 @@ internal sealed class ExternalServices(StoreClient store)
 
         if (checkId.Length > 0)
         {
-            return store.WriteCatalogAsync(new ExemptCaller(caller), view => PlanCheckRemoval(view, node, checkId));
+            return store.WriteCatalogAsync(caller, view => PlanCheckRemoval(view, node, checkId), RequesterKind.HealthCheck);
         }
 
         return DeregisterNodeAsync(caller, node);

@@ -1,7 +1,7 @@
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Auth;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 
 namespace Kv.Actors.Adapters.Consul.Health;
@@ -79,7 +79,10 @@ internal sealed class AgentServices(StoreClient store)
         });
 
     /// <summary>Removes a check. Unknown ids and <c>serfHealth</c> are ignored.</summary>
-    public Task<AdapterError?> DeregisterCheckAsync(IStoreCaller caller, string checkId) => store.WriteCatalogAsync(new ExemptCaller(caller), view =>
+    public Task<AdapterError?> DeregisterCheckAsync(IStoreCaller caller, string checkId) =>
+        store.WriteCatalogAsync(caller, view => PlanCheckRemoval(view, checkId), RequesterKind.HealthCheck);
+
+    private WritePlan PlanCheckRemoval(StoreView view, string checkId)
     {
         if (checkId == CheckDefinition.Member)
         {
@@ -89,7 +92,7 @@ internal sealed class AgentServices(StoreClient store)
         return CatalogIn(view).FindWritableOwner(checkId) is { } owner
             ? CatalogAccess.IfPermitted(view, owner.Key, Changes(view).RemoveCheck(owner, checkId))
             : new WritePlan(null, RefusalOfCheck(view, checkId));
-    });
+    }
 
     /// <summary>Handles a client's report for a TTL check: renews the check's lease, and writes the result only if it has changed.</summary>
     public async Task<AdapterError?> ReportAsync(IStoreCaller caller, StoreView view, string checkId, string status, string output)
@@ -108,7 +111,8 @@ internal sealed class AgentServices(StoreClient store)
             return renewed.Error;
         }
 
-        var granted = renewed.Value ? LeaseId.None : await store.GrantLeaseAsync(ttl, new RequestOrigin(view.User, IsExempt: true)).ConfigureAwait(false);
+        var requester = store.RequesterOf(caller, RequesterKind.HealthCheck) with { User = view.User };
+        var granted = renewed.Value ? LeaseId.None : await store.GrantLeaseAsync(ttl, requester).ConfigureAwait(false);
         if (!granted.Ok)
         {
             return granted.Error;
@@ -116,12 +120,12 @@ internal sealed class AgentServices(StoreClient store)
 
         var max = check.Definition.MaxOutputBytes is > 0 and var own ? own : CallResult.MaxOutputBytes;
         output = output.Length <= max ? output : $"{output[..max]} ... (captured {max} of {output.Length} bytes)";
-        if (view.Root.Tenants.OfKey(CatalogKeys.Bytes(owner.Key)) is { } tenant && view.Root.TenantSpace.IsFull(tenant))
+        if (view.Root.Tenants.OfKey(CatalogKeys.Bytes(owner.Key)) is { } tenant && store.Gate.Decisions.IsFull(view.Root, tenant))
         {
             output = "no output is stored while the tenant is full";       // so that only changes of the status add to the history
         }
 
-        return Plan(view).Txn is null ? null : await store.WriteAsync(new ExemptCaller(caller), Plan).ConfigureAwait(false);
+        return Plan(view).Txn is null ? null : await store.WriteAsync(caller, Plan, RequesterKind.HealthCheck).ConfigureAwait(false);
 
         WritePlan Plan(StoreView current) => CatalogAccess.IfPermitted(
             current, owner.Key, Changes(current).Update(owner.Key, checkId, status, output, granted.Value.IsNone ? null : granted.Value));
@@ -147,7 +151,7 @@ internal sealed class AgentServices(StoreClient store)
                 return trial.Error;
             }
 
-            var granted = await CheckLeases.GrantAsync(store, checks, before, view.User).ConfigureAwait(false);
+            var granted = await CheckLeases.GrantAsync(store, checks, before, store.RequesterOf(caller) with { User = view.User }).ConfigureAwait(false);
             if (!granted.Ok)
             {
                 return granted.Error;

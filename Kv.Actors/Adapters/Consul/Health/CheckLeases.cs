@@ -1,6 +1,6 @@
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Auth;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 
 namespace Kv.Actors.Adapters.Consul.Health;
@@ -13,7 +13,7 @@ internal static class CheckLeases
     /// <param name="before">The existing record, if there is one.</param>
     /// <returns>The new leases by check id.</returns>
     public static async Task<AdapterResult<Dictionary<string, LeaseId>>> GrantAsync(
-        StoreClient store, CheckDefinition[] checks, CheckedEntry? before, string user)
+        StoreClient store, CheckDefinition[] checks, CheckedEntry? before, Requester requester)
     {
         var leases = new Dictionary<string, LeaseId>();
         foreach (var check in checks)
@@ -32,7 +32,7 @@ internal static class CheckLeases
 
             if (!renewed.Value)
             {
-                var granted = await store.GrantLeaseAsync(ttl, new RequestOrigin(user)).ConfigureAwait(false);
+                var granted = await store.GrantLeaseAsync(ttl, requester).ConfigureAwait(false);
                 if (!granted.Ok)
                 {
                     return granted.Error;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 
 namespace Kv.Actors.Adapters.Consul.Health;
@@ -33,7 +34,7 @@ internal sealed class MemberNode(StoreClient store, string address, int port)
             return renewed.Error;
         }
 
-        var lease = await store.GrantLeaseAsync(Ttl).ConfigureAwait(false);
+        var lease = await store.GrantLeaseAsync(Ttl, Requester.Member).ConfigureAwait(false);
         return lease.Error ?? await store.WriteAsync(store.Member, view => PlanRegistration(view, lease.Value)).ConfigureAwait(false);
     }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -112,7 +113,7 @@ internal sealed class ExpiredLocks(StoreClient store)
                 txn.Success.Add(new RequestOp { RequestTxn = PlanRelease(kv, expired, delay) });
             }
 
-            var applied = await store.ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = txn }).ConfigureAwait(false);
+            var applied = await store.ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = txn }, Requester.Member).ConfigureAwait(false);
             if (applied.Error == KvError.LeaseNotFound)
             {
                 delayBySession.Clear();                        // a lock-delay ended before the transaction was applied, so it starts again
@@ -143,7 +144,7 @@ internal sealed class ExpiredLocks(StoreClient store)
         }
 
         delay = delay < _maxLockDelay ? delay : _maxLockDelay;
-        var lease = await store.GrantLeaseAsync(delay).ConfigureAwait(false);
+        var lease = await store.GrantLeaseAsync(delay, Requester.Member).ConfigureAwait(false);
         if (lease.Ok)
         {
             _ = EndDelayAsync(lease.Value, delay);

@@ -1,7 +1,6 @@
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 
@@ -38,7 +37,7 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
         var seconds = ttl > TimeSpan.Zero ? (long)Math.Ceiling(TtlMultiplier * ttl.TotalSeconds) : EndlessTtlSeconds;
         try
         {
-            var error = await store.GrantLeaseAsync(lease, seconds, new RequestOrigin(caller.User)).ConfigureAwait(false)
+            var error = await store.GrantLeaseAsync(lease, seconds, store.RequesterOf(caller)).ConfigureAwait(false)
                 ?? await store.WriteAsync(caller, current => PlanCreation(current, session, lease)).ConfigureAwait(false);
             isCreated = error is null;
             return error;
@@ -136,7 +135,7 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
         }
 
         var value = (session with { Owner = view.User, CheckRecords = records }).ToJson();
-        if (value.Length > MaxTenantSessionBytes && view.Root.Tenants.OfUser(view.User) is not null)
+        if (value.Length > MaxTenantSessionBytes && view.Root.TenantOf(view.User) is not null)
         {
             return ConsulError.BadRequest($"The session has {value.Length} bytes, but that of a tenant may have {MaxTenantSessionBytes}");
         }

@@ -34,7 +34,7 @@ internal sealed partial class ClientConnection
     private async Task<long?> AnswerIfRoomAsync(ClientRequest request, long? measuredBytes)
     {
         var needsTurn = !IsClosed && NeedsTurn(request);
-        using var turn = needsTurn ? await WaitForTurnAsync(TenantOf(request), _readWeight).ConfigureAwait(false) : null;
+        using var turn = needsTurn ? await EnterReadAsync(request).ConfigureAwait(false) : null;
         if (IsClosed)
         {
             return null;
@@ -44,11 +44,7 @@ internal sealed partial class ClientConnection
         turn?.BeginRead();
         var bytes = measuredBytes ?? SizeReply(request, isExact: true);
         var isAnswered = TryAnswer(request, bytes);
-        if (turn is not null)
-        {
-            ChargeRead(turn, _output.Length - before);
-        }
-
+        ChargeRead(turn, _output.Length - before);
         return isAnswered ? null : bytes;
     }
 

@@ -11,6 +11,7 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 internal sealed partial class ClientConnection
 {
     private const int PasswordBytes = 16;
+    private const string TooManySessions = "there are too many leases for another session (kv.limits.max-leases)";
     private const string NoUser = "neither the client's certificate nor its SASL name is a user (kv.zookeeper.require-user)";
 
     private volatile SessionTimer? _timer;
@@ -156,8 +157,9 @@ internal sealed partial class ClientConnection
         TreeResponse? response;
         do
         {
-            var entry = TreeEntries.Open(node.Leases.NextId().Value, request.LastZxid, passwordHash, timeout, ttlSeconds);
-            response = await ReplicateAsync(entry).ConfigureAwait(false);
+            var lease = node.Leases.NextId();
+            var entry = TreeEntries.Open(lease.Value, request.LastZxid, passwordHash, timeout, ttlSeconds);
+            response = await ReplicateAsync(entry, lease).ConfigureAwait(false);
         }
         while (response?.Refusal == TreeRefusal.IdInUse);
         return response;

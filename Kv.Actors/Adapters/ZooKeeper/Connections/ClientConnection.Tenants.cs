@@ -1,14 +1,14 @@
+using System.Runtime.InteropServices;
+using Kv.Actors.Admission;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Tenants.Admission;
-using Kv.Actors.Tenants.Records;
-using Kv.Actors.Tenants.Scheduling;
 using Kv.Actors.ZooKeeperTree;
 using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
-/// <content>Finds the connection's user, and lets its requests wait for their tenant's turn.</content>
+/// <content>Finds the connection's user, and takes its requests through the gate.</content>
 internal sealed partial class ClientConnection
 {
     private const int PingXid = -2;
@@ -16,16 +16,27 @@ internal sealed partial class ClientConnection
     /// <summary>The approximate size of an operation of a multi, which is weighed without being parsed.</summary>
     private const int MultiOperationBytes = 256;
 
+    private static readonly CallReader _connections = new(
+        static call => $"{((ClientConnection)call)._socket.Remote?.Address} (ZooKeeper)", static call => ((ClientConnection)call)._closed.Token);
+
     private volatile bool _isWaitingForTurn;
     private volatile string _user = "";
     private volatile AuthState? _userFoundIn;
-    private TimeSpan _readWeight = RequestWeight.OfRead(keys: 1);
+    private int _lastReplyBytes;
 
     /// <summary>The client's SASL name, or else the common name of its certificate, if that is one of etcd's users; otherwise empty.</summary>
     public string User => _user;
 
-    private static byte[]? FirstKeyOf(ClientRequest request)
+    private Requester Requester => new(RequesterKind.AdapterClient, User, this, _connections);
+
+    /// <summary>Returns the key that decides a request's tenant; null if the user decides.</summary>
+    private byte[]? FirstKeyOf(ClientRequest request)
     {
+        if (User.Length > 0)
+        {
+            return null;
+        }
+
         try
         {
             var body = request.Body;
@@ -42,10 +53,10 @@ internal sealed partial class ClientConnection
         }
     }
 
-    private static TimeSpan WeightOf(List<ClientRequest> writes)
+    private Demand DemandOf(List<ClientRequest> writes)
     {
         var operations = writes.Sum(static write => write.Type == OpCode.Multi ? 1 + (write.Frame.Length / MultiOperationBytes) : 1);
-        return RequestWeight.OfWrite(operations, writes.Sum(static write => write.Frame.Length), scannedKeys: 0);
+        return new Demand(FirstKeyOf(writes[0]), Puts: operations, Bytes: writes.Sum(static write => write.Frame.Length));
     }
 
     /// <summary>Looks the user up again, because the client may have logged in, or the user may have been added or deleted.</summary>
@@ -69,43 +80,42 @@ internal sealed partial class ClientConnection
         }
     }
 
-    private Tenant? TenantOf(ClientRequest request)
-    {
-        var tenants = _services.Store.LocalState.Tenants;
-        return User.Length > 0 ? tenants.OfUser(User) : tenants.OfKey(FirstKeyOf(request));
-    }
-
     private bool NeedsTurn(ClientRequest read) =>
-        read.Type is not (OpCode.Ping or OpCode.SetWatches or OpCode.SetWatches2) && !_services.Store.LocalState.Tenants.IsEmpty;
+        read.Type is not (OpCode.Ping or OpCode.SetWatches or OpCode.SetWatches2) && RequestGate.HasTurns(_services.Store.LocalState);
 
-    /// <summary>Answers a read in its tenant's turn. The size of the previous reply is the estimate for this one.</summary>
+    /// <summary>Answers a read in its tenant's turn.</summary>
     private async ValueTask AnswerInTurnAsync(ClientRequest request)
     {
-        var tenant = TenantOf(request);
-        using var turn = await WaitForTurnAsync(tenant, _readWeight).ConfigureAwait(false);
+        using var turn = await EnterReadAsync(request).ConfigureAwait(false);
         if (IsClosed)
         {
             return;
         }
 
         var before = _output.Length;
-        turn.BeginRead();
+        turn?.BeginRead();
         Answer(request);
         ChargeRead(turn, _output.Length - before);
     }
 
-    private void ChargeRead(Turn turn, int replyBytes)
+    private void ChargeRead(Turn? turn, int replyBytes)
     {
-        _readWeight = RequestWeight.OfRead(keys: 1, replyBytes);
-        turn.EndRead(keys: 1, replyBytes);
+        _lastReplyBytes = replyBytes;
+        turn?.EndRead(keys: 1, replyBytes);
+    }
+
+    /// <summary>The size of the previous reply is the estimate for this one.</summary>
+    private ValueTask<Turn?> EnterReadAsync(ClientRequest request)
+    {
+        var demand = new Demand(FirstKeyOf(request), Bytes: _lastReplyBytes, ScannedKeys: 1);
+        return WaitForTurnAsync(_services.Store.Gate.EnterReadAsync(_services.Store.LocalState, Requester, demand));
     }
 
     /// <summary>Waits for a turn, and closes the connection if there is none. Meanwhile it answers pings, so that the client keeps its session.</summary>
-    private async ValueTask<Turn> WaitForTurnAsync(Tenant? tenant, TimeSpan weight)
+    private async ValueTask<Turn?> WaitForTurnAsync(ValueTask<Turn?> entering)
     {
-        var entering = _services.Store.Tenants.Scheduler.EnterAsync(tenant, weight);
         var turn = entering.IsCompleted ? await entering.ConfigureAwait(false) : await AnswerPingsUntilAsync(entering.AsTask()).ConfigureAwait(false);
-        if (turn.Error != KvError.None)
+        if (turn is { Error: not KvError.None })
         {
             Drop("too many requests of the client's tenant are waiting (kv.tenants.max-wait, kv.tenants.max-waiting)");
         }
@@ -117,7 +127,7 @@ internal sealed partial class ClientConnection
         return turn;
     }
 
-    private async Task<Turn> AnswerPingsUntilAsync(Task<Turn> entering)
+    private async Task<Turn?> AnswerPingsUntilAsync(Task<Turn?> entering)
     {
         _isWaitingForTurn = true;
         _ = entering.ContinueWith(_ => _wake.Set(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
@@ -150,15 +160,21 @@ internal sealed partial class ClientConnection
     /// <summary>Returns the result of each refused write, and null for each admitted one.</summary>
     private List<WriteResult?> Admit(List<ClientRequest> batch, Turn? turn)
     {
-        var (root, tenants) = (_services.Store.LocalState, _services.Store.Tenants);
-        var refusals = batch.ConvertAll(request => TreeAdmission.Check(root, request, User, tenants.Quotas, turn));
-        if (turn is not null)
+        var refusals = batch.ConvertAll(request => Admit(request, turn));
+        turn?.Count(requests: batch.Count - 1, refusals.Count(static refusal => refusal is not null));
+        return refusals;
+    }
+
+    private WriteResult? Admit(ClientRequest request, Turn? turn)
+    {
+        var root = _services.Store.LocalState;
+        var demand = TreeDemand.Of(root, request, User);
+        if (demand is null || demand.IsProhibited)
         {
-            var refused = refusals.Count(static refusal => refusal is not null);
-            turn.Measured = refused == 0 ? TimeSpan.Zero : turn.Weight + RequestWeight.OfRefusal;
-            tenants.Scheduler.Count(TenantOf(batch[0]), requests: batch.Count - 1, refused);
+            return demand?.Refusal;
         }
 
-        return refusals;
+        var hasRoom = turn is null || _services.Store.Gate.ReserveInBatch(root, Requester, CollectionsMarshal.AsSpan(demand.Growth), turn);
+        return hasRoom ? null : demand.Refusal;
     }
 }

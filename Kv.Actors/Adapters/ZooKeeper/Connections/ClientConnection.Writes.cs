@@ -1,3 +1,4 @@
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.ZooKeeperTree;
@@ -30,8 +31,8 @@ internal sealed partial class ClientConnection
         }
 
         _room.Set();
-        var hasTenants = !_services.Store.LocalState.Tenants.IsEmpty;
-        using var turn = hasTenants ? await WaitForTurnAsync(TenantOf(first), WeightOf(batch)).ConfigureAwait(false) : null;
+        var hasTurns = RequestGate.HasTurns(_services.Store.LocalState);
+        using var turn = hasTurns ? await WaitForTurnAsync(_services.Store.Gate.EnterBatchAsync(Requester, DemandOf(batch))).ConfigureAwait(false) : null;
         var refusals = IsClosed ? [] : Admit(batch, turn);
         for (var start = 0; start < batch.Count && !IsClosed;)
         {
@@ -79,6 +80,11 @@ internal sealed partial class ClientConnection
 
         for (var i = 0; i < batch.Count; i++)
         {
+            if (response.Writes[i].Error == ZooError.QuotaExceeded)
+            {
+                _services.Store.Gate.ReportAlarm(Requester);
+            }
+
             TakeNotifications(upTo: response.Writes[i].Zxid);
             response.Writes[i].WriteReply(_output);
             Replied(batch[i], isWrite: true);
@@ -125,11 +131,11 @@ internal sealed partial class ClientConnection
 
     /// <summary>Replicates an entry, and waits until its events are dispatched.</summary>
     /// <returns>Null if it is unknown whether the entry was applied. The connection is then closed.</returns>
-    private async Task<TreeResponse?> ReplicateAsync(InternalRaftRequest entry)
+    private async Task<TreeResponse?> ReplicateAsync(InternalRaftRequest entry, LeaseId newSession = default)
     {
         while (true)
         {
-            var outcome = await _services.ProposeAsync(entry, User).WaitAsync(_services.Store.Stopping).ConfigureAwait(false);
+            var outcome = await _services.ProposeAsync(entry, Requester, newSession).WaitAsync(_services.Store.Stopping).ConfigureAwait(false);
             if (outcome.Ok)
             {
                 await _services.Dispatcher.WaitAsync().ConfigureAwait(false);
@@ -138,7 +144,7 @@ internal sealed partial class ClientConnection
 
             if (outcome.Error != KvError.RequestTooManyRequests || IsClosed)
             {
-                Drop($"a request could not be replicated: {outcome.Error}");
+                Drop(outcome.Error == KvError.TooManyLeases ? TooManySessions : $"a request could not be replicated: {outcome.Error}");
                 return null;
             }
 

@@ -27,6 +27,7 @@ internal sealed partial class ClientConnection : IWatcher
     private readonly JuteWriter _output = new();
     private readonly WakeSignal _wake;
     private readonly WakeSignal _room;
+    private readonly CancellationTokenSource _closed = new();
     private long _received;
     private long _replied;
     private int _isClosed;
@@ -154,6 +155,7 @@ internal sealed partial class ClientConnection : IWatcher
         }
 
         _socket.Abort();
+        _closed.Cancel();
         _wake.Set();
         _room.Set();
         return true;

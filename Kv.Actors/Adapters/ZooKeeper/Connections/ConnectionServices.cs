@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Settings;
@@ -26,5 +27,7 @@ internal sealed record ConnectionServices(StoreClient Store, ZooKeeperSettings S
     public MonotonicTime Now => MonotonicTime.Now(Store.Clock);
 
     /// <summary>Replicates an entry of the tree. ACLs apply to it, and etcd's roles do not.</summary>
-    public Task<Outcome<TreeResponse>> ProposeAsync(InternalRaftRequest entry, string user = "") => Store.ProposeToModuleAsync<TreeResponse>(entry, user);
+    /// <param name="session">The session that the entry opens; otherwise none.</param>
+    public Task<Outcome<TreeResponse>> ProposeAsync(InternalRaftRequest entry, Requester requester, LeaseId session = default) =>
+        Store.Gate.WriteAsync<TreeResponse>(new Write(entry, requester, Caller: null, session));
 }

@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Admission;
 using Kv.Actors.Apply;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.ZooKeeperTree;
@@ -69,7 +70,7 @@ internal sealed class TreeImporter(StoreClient store)
             return step.Error;
         }
 
-        var outcome = await store.ProposeOnceAsync<object>(step.Value, view.Value.Root.Auth).ConfigureAwait(false);
+        var outcome = await store.ProposeOnceAsync<object>(step.Value, view.Value.Root.Auth, Requester.Member).ConfigureAwait(false);
         return outcome.Value switch
         {
             ImportProgress progress => progress with { BatchBytes = Math.Min(MaxBatchBytes, MaxNodeBytes) },

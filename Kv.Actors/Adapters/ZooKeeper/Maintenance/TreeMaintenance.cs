@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.ZooKeeper.Connections;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 using Kv.Actors.Tenants.Claims;
 using Kv.Actors.ZooKeeperTree;
@@ -61,7 +62,8 @@ internal sealed class TreeMaintenance(ConnectionServices services)
 
         Queue<string> FindDue() => new(tree.SweptPaths().Where(path => IsDue(tree, path, now)));
         var due = await services.Store.Executor.Run("node sweep", FindDue, services.Store.Stopping).ConfigureAwait(false);
-        while (due.Count > 0 && (await services.ProposeAsync(TreeEntries.Sweep(now, TakeBatch(due))).ConfigureAwait(false)).Error == KvError.None)
+        while (due.Count > 0
+            && (await services.ProposeAsync(TreeEntries.Sweep(now, TakeBatch(due)), Requester.Member).ConfigureAwait(false)).Error == KvError.None)
         {
             services.Store.Stopping.ThrowIfCancellationRequested();
         }

@@ -2,14 +2,13 @@ using System.Net;
 using Kv.Actors.Adapters.Consul;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Admission;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
-using Kv.Actors.Tenants.Records;
-using Kv.Actors.Tenants.Scheduling;
 
 namespace Kv.Gateway.Consul.Requests;
 
@@ -84,7 +83,7 @@ internal sealed class ConsulStore
     {
         var view = await FindStateAsync(request).ConfigureAwait(false);
         var ranges = rangesIn(view);
-        using (var turn = await TakeTurnAsync(request, view, ranges).ConfigureAwait(false))
+        using (var turn = await EnterReadAsync(request, view, ranges).ConfigureAwait(false))
         {
             // With tenants, a blocking query that need not wait is answered in its turn too.
             long? index = request.Index == 0 || turn is not null ? VisibleIndex.Of(ranges, view) : null;
@@ -107,34 +106,35 @@ internal sealed class ConsulStore
         {
             var started = Clock.GetTimestamp();
             var answer = Respond(state, index);
-            _client.Tenants.Scheduler.Charge(TenantOf(state, ranges), Clock.GetElapsedTime(started));
+            _client.Gate.Charge(state.Root, state.User, FirstKeyOf(ranges), Clock.GetElapsedTime(started));
             return answer;
         }
     }
 
-    /// <summary>Waits for the turn of a read of some ranges, and begins to measure the read. Returns null in a cluster without tenants.</summary>
+    /// <summary>Waits until the gate admits a read of some ranges. Returns null if the read needs no turn.</summary>
     /// <exception cref="ConsulRefusal">The tenant has too many waiting requests.</exception>
-    public async ValueTask<Turn?> TakeTurnAsync(ConsulRequest request, StoreView view, IReadOnlyList<KeyRange> ranges)
+    public async ValueTask<Turn?> EnterReadAsync(ConsulRequest request, StoreView view, IReadOnlyList<KeyRange> ranges)
     {
-        if (view.Root.Tenants.IsEmpty)
+        if (!RequestGate.HasTurns(view.Root))
         {
             return null;
         }
 
-        var weight = RequestWeight.OfRead(ranges.Sum(view.Kv.Count));
-        var turn = await _client.Tenants.Scheduler.EnterAsync(TenantOf(view, ranges), weight, () => request.Http.RequestAborted).ConfigureAwait(false);
-        turn.BeginRead();
-        return turn.Error == KvError.None ? turn : throw ConsulRefusal.Of(turn.Error);
+        var requester = _client.RequesterOf(CallerOf(request)) with { User = view.User };
+        var demand = new Demand(FirstKeyOf(ranges), ScannedKeys: ranges.Sum(view.Kv.Count));
+        var turn = await _client.Gate.EnterReadAsync(view.Root, requester, demand).ConfigureAwait(false);
+        return turn is { Error: not KvError.None } ? throw ConsulRefusal.Of(turn.Error) : turn;
     }
 
-    private static Tenant? TenantOf(StoreView view, IReadOnlyList<KeyRange> ranges) =>
-        view.Root.Tenants.OfRequest(view.User, ranges is [var first, ..] ? first.Key : []);
+    private static byte[] FirstKeyOf(IReadOnlyList<KeyRange> ranges) => ranges is [var first, ..] ? first.Key : [];
 
     private sealed class Caller(ConsulUsers users, ConsulRequest request) : IStoreCaller
     {
         public CancellationToken Aborted => request.Http.RequestAborted;
 
         public string User { get; private set; } = "";
+
+        public string Origin => $"{ClientAddressOf(request)} (Consul)";
 
         public string? Address
         {

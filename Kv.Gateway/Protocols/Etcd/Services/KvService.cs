@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Grpc.Core;
+using Kv.Actors.Admission;
 using Kv.Actors.Apply;
 using Kv.Actors.Auth;
 using Kv.Actors.Metrics;
@@ -11,7 +12,6 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Replication;
 using Kv.Actors.State;
-using Kv.Actors.Tenants.Admission;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Logging;
@@ -19,8 +19,11 @@ using Kv.Gateway.Logging;
 namespace Kv.Gateway.Services;
 
 /// <summary>Implements etcdserverpb.KV: validates and authorizes requests, reads from the published state, and proposes writes.</summary>
-public sealed partial class KvService(KvNode node, RequestAuthorizer authorizer, ILogger<KvService> log) : KvBinding.KvBase
+public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger<KvService> log) : KvBinding.KvBase
 {
+    /// <summary>The estimated number of keys in a chunk of a streamed range.</summary>
+    private const int ChunkKeys = 5000;
+
     private readonly LogRateLimiter _slowReads = new(TimeProvider.System);
     private readonly Histogram _succeeded = node.Metrics.RangeDuration.With("true");
     private readonly Histogram _failed = node.Metrics.RangeDuration.With("false");
@@ -41,13 +44,8 @@ public sealed partial class KvService(KvNode node, RequestAuthorizer authorizer,
             return GrpcResults.Failed<RangeResponseEncoder>(error);
         }
 
-        if (!node.PublishedState.Current.Tenants.IsEmpty)
-        {
-            return ReadInTurnAsync(request, context);
-        }
-
         var found = authorizer.FindRootAsync(context, linearizable: !request.Serializable);
-        if (!found.IsCompletedSuccessfully)
+        if (!found.IsCompletedSuccessfully || RequestGate.HasTurns(node.PublishedState.Current))
         {
             return ReadLater(found, request, context);
         }
@@ -142,7 +140,7 @@ public sealed partial class KvService(KvNode node, RequestAuthorizer authorizer,
             throw ErrorMap.Exception(KvError.PermissionDenied);
         }
 
-        using var turn = root.Tenants.IsEmpty ? null : await TakeTurnAsync(root, RequestSize.Of(root.Kv, request), context).ConfigureAwait(false);
+        using var turn = RequestGate.HasTurns(root) ? await authorizer.EnterReadAsync(context, root, Demand.Of(root.Kv, request)).ConfigureAwait(false) : null;
         var isEncoded = typeof(TResponse) == typeof(TxnResponseEncoder);
         var read = KvApplier.ReadTxnEncoded(root.Kv, request, isEncoded ? TxnEvaluator.SmallResponseBytes : long.MaxValue);
         turn?.EndRead(keys: 0, read.Value?.Size() ?? 0);
@@ -157,7 +155,26 @@ public sealed partial class KvService(KvNode node, RequestAuthorizer authorizer,
         var asked = Stopwatch.GetTimestamp();
         var root = (await found.ConfigureAwait(false)).OrThrow();
         authorizer.CheckRange(context, root, request).ThrowIfError();
-        return Reply(request, RangeOf(root, request, context, asked).OrThrow());
+        var result = RequestGate.HasTurns(root)
+            ? await RangeInTurnAsync(root, request, context, asked).ConfigureAwait(false)
+            : RangeOf(root, request, context, asked).OrThrow();
+        return Reply(request, result);
+    }
+
+    private async ValueTask<RangeResult> RangeInTurnAsync(StoreRoot root, RangeRequest request, ServerCallContext context, long asked)
+    {
+        using var turn = await authorizer.EnterReadAsync(context, root, Demand.Of(root.Kv, request)).ConfigureAwait(false);
+        var result = RangeOf(root, request, context, asked).OrThrow();
+        turn?.EndRead(result.Kvs.Length, Reply(request, result).Size());
+        return result;
+    }
+
+    private async ValueTask<RangeResult> NextInTurnAsync(StoreRoot root, RangeRequest request, RangePager pager, ServerCallContext context)
+    {
+        using var turn = await authorizer.EnterReadAsync(context, root, new Demand(request.Key.Memory, ScannedKeys: ChunkKeys)).ConfigureAwait(false);
+        var chunk = pager.Next();
+        turn?.EndRead(chunk.Kvs.Length, Reply(request, chunk).Size());
+        return chunk;
     }
 
     private Task<RangeResponseEncoder> Read(StoreRoot root, RangeRequest request, ServerCallContext context)

@@ -53,7 +53,7 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
             node.Metrics.ServedRequests.Add();
             if (node.PublishedState.Current is { Tenants.IsEmpty: false } root)
             {
-                node.Tenants.Scheduler.Pass(root.Tenants.OfUser(authorizer.NoteUser(context, root)));
+                node.Gate.PassRenewal(root, authorizer.NoteUser(context, root));
             }
 
             var kept = await node.Leases.KeepAliveAsync(new LeaseId(id)).ConfigureAwait(false);

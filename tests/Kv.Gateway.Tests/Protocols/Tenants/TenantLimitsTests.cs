@@ -75,6 +75,36 @@ public sealed class TenantLimitsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_leases_of_a_user_who_only_has_the_role_count_for_the_tenant()
+    {
+        await Member.Auth.UserGrantRoleAsync(new AuthUserGrantRoleRequest { User = "none", Role = "tenant:a" }, await Member.RootAsync());
+        var holder = await Member.LoginAsync("none");
+
+        await Member.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 }, holder);
+        Assert.Equal(1, (int)(await _host.ShowAsync("a"))["leases"]!);
+        await FillAsync();
+        await FailsAsync(StatusCode.ResourceExhausted, NoSpace, Member.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 }, holder));
+    }
+
+    [Fact]
+    public async Task A_tenant_can_neither_use_nor_revoke_the_empty_lease_of_another()
+    {
+        await Member.Lease.LeaseGrantAsync(new LeaseGrantRequest { ID = 1, TTL = 600 }, _a);
+        var put = new PutRequest { Key = B("b/k"), Lease = 1 };
+        var nested = new TxnRequest { Failure = { new RequestOp { RequestTxn = new TxnRequest { Success = { new RequestOp { RequestPut = put } } } } } };
+
+        await FailsAsync(StatusCode.PermissionDenied, AuthHost.Denied, Member.Kv.PutAsync(put, _b));
+        await FailsAsync(StatusCode.PermissionDenied, AuthHost.Denied, Member.Kv.TxnAsync(nested, _b));
+        await FailsAsync(StatusCode.PermissionDenied, AuthHost.Denied, Member.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 1 }, _b));
+        await Teams.PutAsync("a", "a/k", "own", lease: 1);
+        await Member.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 1 }, _a);
+        await FailsAsync(StatusCode.NotFound, ErrorMap.Text(KvError.LeaseNotFound), Member.Kv.PutAsync(put, _b));
+
+        await Member.Lease.LeaseGrantAsync(new LeaseGrantRequest { ID = 1, TTL = 600 }, await Member.RootAsync());
+        await Member.Kv.PutAsync(put, _b);
+    }
+
+    [Fact]
     public async Task Deletes_renewals_and_health_results_pass_at_the_quota()
     {
         var session = await Teams.CreateSessionAsync("a", "{'TTL':'600s'}");

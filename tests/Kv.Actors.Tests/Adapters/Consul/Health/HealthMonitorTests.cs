@@ -2,6 +2,7 @@ using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Health;
 using Kv.Actors.Adapters.Consul.Keys;
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Admission;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
@@ -136,7 +137,8 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
         await CommitAsync(txn);
     }
 
-    private async Task CommitAsync(TxnRequest txn) => Assert.True((await Store.ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = txn })).Ok);
+    private async Task CommitAsync(TxnRequest txn) =>
+        Assert.True((await Store.ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = txn }, Requester.Member)).Ok);
 
     /// <summary>Returns the bytes that planning some changes allocates, together with the monitor's reaction to them.</summary>
     /// <summary>Takes the least of several runs, because a thread's first use of a pooled buffer allocates it.</summary>

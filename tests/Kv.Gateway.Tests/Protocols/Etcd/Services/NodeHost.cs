@@ -49,6 +49,9 @@ public class NodeHost : IAsyncLifetime
     /// <summary>The node's clock. The gateway always uses the real one.</summary>
     internal TimeProvider Clock { get; init; } = TimeProvider.System;
 
+    /// <summary>The node's memory; null for that of the process.</summary>
+    internal Actors.Model.MemoryBudget? Memory { get; init; }
+
     /// <summary>Address for clients.</summary>
     public string Endpoint { get; private set; } = "";
 
@@ -173,6 +176,7 @@ public class NodeHost : IAsyncLifetime
         var host = HostServices.Real with
         {
             Clock = Clock,
+            Memory = Memory ?? HostServices.Real.Memory,
             Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls),
             OpenObjectStore = ObjectStores.Open,
         };

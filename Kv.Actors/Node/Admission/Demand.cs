@@ -5,19 +5,19 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Tenants.Scheduling;
 
-namespace Kv.Actors.Tenants.Admission;
+namespace Kv.Actors.Admission;
 
 /// <summary>The work of a request in a state, by its live keys. Both branches of a transaction count. O(log n) for each range.</summary>
-/// <param name="FirstKey">Null for a request without keys.</param>
-/// <param name="Bytes">The keys and values of its puts.</param>
+/// <param name="FirstKey">Empty for a request without keys.</param>
+/// <param name="Bytes">The keys and values of its puts, or the expected size of a read's response.</param>
 /// <param name="ScannedKeys">The keys that its reads and comparisons of ranges visit.</param>
-internal readonly record struct RequestSize(ByteString? FirstKey, long Puts = 0, long Bytes = 0, long ScannedKeys = 0, long DeletedKeys = 0)
+internal readonly record struct Demand(ReadOnlyMemory<byte> FirstKey, long Puts = 0, long Bytes = 0, long ScannedKeys = 0, long DeletedKeys = 0)
 {
-    public ReadOnlySpan<byte> Key => FirstKey is null ? default : FirstKey.Span;
+    public TimeSpan ReadWeight => RequestWeight.OfRead(ScannedKeys, Bytes);
 
     public TimeSpan WriteWeight => RequestWeight.OfWrite(Puts, Bytes, ScannedKeys + DeletedKeys);
 
-    public static RequestSize Of(MvccRoot keys, InternalRaftRequest request) => request.BodyCase switch
+    public static Demand Of(MvccRoot keys, InternalRaftRequest request) => request.BodyCase switch
     {
         InternalRaftRequest.BodyOneofCase.Put => Of(request.Put),
         InternalRaftRequest.BodyOneofCase.DeleteRange => Of(keys, request.DeleteRange),
@@ -25,25 +25,25 @@ internal readonly record struct RequestSize(ByteString? FirstKey, long Puts = 0,
         _ => default,
     };
 
-    public static RequestSize Of(MvccRoot keys, RangeRequest range)
+    public static Demand Of(MvccRoot keys, RangeRequest range)
     {
         if (range.RangeEnd.IsEmpty || range is { CountOnly: true, Revision: <= 0 })
         {
-            return new RequestSize(range.Key);
+            return new Demand(range.Key.Memory);
         }
 
         var query = KvMapper.QueryOf(range);
         var live = keys.Count(query.Keys);
         var stopsAtLimit = query is { Limit: > 0, Revision: <= 0, HasBounds: false } && (query.IsNaturalOrder || query.Target == RangeTarget.Key);
-        return new RequestSize(range.Key, ScannedKeys: stopsAtLimit ? Math.Min(live, query.Limit) : live);
+        return new Demand(range.Key.Memory, ScannedKeys: stopsAtLimit ? Math.Min(live, query.Limit) : live);
     }
 
-    public static RequestSize Of(MvccRoot keys, TxnRequest txn)
+    public static Demand Of(MvccRoot keys, TxnRequest txn)
     {
-        RequestSize sum = default;
+        Demand sum = default;
         foreach (var compare in txn.Compare)
         {
-            sum = sum.Plus(new RequestSize(compare.Key, ScannedKeys: Count(keys, compare.Key, compare.RangeEnd)));
+            sum = sum.Plus(new Demand(compare.Key.Memory, ScannedKeys: Count(keys, compare.Key, compare.RangeEnd)));
         }
 
         foreach (var operation in txn.Success.Concat(txn.Failure))
@@ -54,7 +54,7 @@ internal readonly record struct RequestSize(ByteString? FirstKey, long Puts = 0,
         return sum;
     }
 
-    private static RequestSize Of(MvccRoot keys, RequestOp operation) => operation.RequestCase switch
+    private static Demand Of(MvccRoot keys, RequestOp operation) => operation.RequestCase switch
     {
         RequestOp.RequestOneofCase.RequestPut => Of(operation.RequestPut),
         RequestOp.RequestOneofCase.RequestRange => Of(keys, operation.RequestRange),
@@ -63,12 +63,13 @@ internal readonly record struct RequestSize(ByteString? FirstKey, long Puts = 0,
         _ => default,
     };
 
-    private static RequestSize Of(PutRequest put) => new(put.Key, Puts: 1, Bytes: put.Key.Length + put.Value.Length);
+    private static Demand Of(PutRequest put) => new(put.Key.Memory, Puts: 1, Bytes: put.Key.Length + put.Value.Length);
 
-    private static RequestSize Of(MvccRoot keys, DeleteRangeRequest delete) => new(delete.Key, DeletedKeys: Count(keys, delete.Key, delete.RangeEnd));
+    private static Demand Of(MvccRoot keys, DeleteRangeRequest delete) => new(delete.Key.Memory, DeletedKeys: Count(keys, delete.Key, delete.RangeEnd));
 
     private static long Count(MvccRoot keys, ByteString key, ByteString end) => end.IsEmpty ? 0 : keys.Count(KvMapper.RangeOf(key, end));
 
-    private RequestSize Plus(RequestSize other) =>
-        new(FirstKey ?? other.FirstKey, Puts + other.Puts, Bytes + other.Bytes, ScannedKeys + other.ScannedKeys, DeletedKeys + other.DeletedKeys);
+    private Demand Plus(Demand other) => new(
+        FirstKey.IsEmpty ? other.FirstKey : FirstKey,
+        Puts + other.Puts, Bytes + other.Bytes, ScannedKeys + other.ScannedKeys, DeletedKeys + other.DeletedKeys);
 }

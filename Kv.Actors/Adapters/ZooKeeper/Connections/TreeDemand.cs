@@ -1,6 +1,4 @@
-using System.Runtime.InteropServices;
 using System.Text;
-using Kv.Actors.Model;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
 using Kv.Actors.Tenants.Records;
@@ -9,12 +7,14 @@ using Kv.Actors.ZooKeeperTree.Wire;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
-/// <summary>Decides which write requests are refused before they are proposed. ACLs are checked later, when a request is applied.</summary>
+/// <summary>Checks the paths of a write request, and finds what it adds to the quotas. ACLs are checked later, when a request is applied.</summary>
 /// <remarks>
 /// Most trees have open ACLs, so subtrees are also a permission: a tenant's user writes only in its own. Otherwise a client without its chroot would
 /// write past its quota.
 /// </remarks>
-internal static class TreeAdmission
+/// <param name="Growth">For the request gate.</param>
+/// <param name="Refusal">The result, without a zxid, if the request is prohibited or the gate refuses it.</param>
+internal sealed record TreeDemand(List<Growth> Growth, WriteResult Refusal)
 {
     /// <summary>The approximate size of a node's record without its path and data.</summary>
     private const int NodeBytes = 150;
@@ -25,18 +25,20 @@ internal static class TreeAdmission
 
     private static readonly byte[] _quotaFolder = Encoding.UTF8.GetBytes(QuotaFolder);
 
-    /// <summary>Returns the result of a refused request, without a zxid; null if it is admitted, and its space is reserved.</summary>
-    /// <param name="turn">Null if there were no tenants when the request arrived.</param>
-    public static WriteResult? Check(StoreRoot root, ClientRequest request, string user, TenantQuotas quotas, Turn? turn)
+    /// <summary>Whether the request is refused for one of its paths.</summary>
+    public bool IsProhibited => Refusal.Error != ZooError.QuotaExceeded;
+
+    /// <summary>Returns null for a request that need not be parsed, because no rule can apply to it.</summary>
+    public static TreeDemand? Of(StoreRoot root, ClientRequest request, string user)
     {
-        if (turn is null && request.Frame.AsSpan().IndexOf(_quotaFolder) < 0)
+        if (root.Tenants.IsEmpty && request.Frame.AsSpan().IndexOf(_quotaFolder) < 0)
         {
             return null;
         }
 
         var operations = request.ReadOperations();
         var sender = root.Tenants.OfUser(user);
-        List<(Tenant? Owner, long Bytes)> growth = [];
+        List<Growth> growth = [];
         var firstGrowing = -1;
         foreach (var (index, operation) in operations.Index())
         {
@@ -56,18 +58,17 @@ internal static class TreeAdmission
 
             if (Prohibition(operation, path, sender, owner) is var error and not ZooError.None)
             {
-                return Refused(error, index);
+                return new TreeDemand([], Refused(error, index));
             }
 
             if (operation.Type != OpCode.Delete)
             {
                 firstGrowing = firstGrowing < 0 ? index : firstGrowing;
-                growth.Add((owner, NodeBytes + key.Length + operation.Data.GetValueOrDefault().Length));
+                growth.Add(new Growth(owner, NodeBytes + key.Length + operation.Data.GetValueOrDefault().Length));
             }
         }
 
-        var hasRoom = turn is null || quotas.TryReserve(root, CollectionsMarshal.AsSpan(growth), turn) == KvError.None;
-        return hasRoom ? null : Refused(ZooError.QuotaExceeded, firstGrowing);
+        return new TreeDemand(growth, Refused(ZooError.QuotaExceeded, firstGrowing));
 
         WriteResult Refused(ZooError error, int index) => new(request.Xid, request.Type, operations, error, index, Zxid: 0, Revision: 0);
     }

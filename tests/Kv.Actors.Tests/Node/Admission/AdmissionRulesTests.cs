@@ -1,17 +1,15 @@
+using Kv.Actors.Admission;
 using Kv.Actors.Apply;
-using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
-using Kv.Actors.Replication;
-using Kv.Actors.Requests;
-using Kv.Actors.State;
+using Kv.Actors.Settings;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 
-namespace Kv.Actors.Tests.Requests;
+namespace Kv.Actors.Tests.Admission;
 
-public sealed class ProposerTests
+public sealed class AdmissionRulesTests
 {
     /// <summary>
     /// Regression: "if no value is x, put" over a million values of 1 KiB kept every member from sending heartbeats for longer than an election
@@ -22,7 +20,7 @@ public sealed class ProposerTests
     [InlineData(Compare.Types.CompareResult.NotEqual, 0, 257, false)]
     [InlineData(Compare.Types.CompareResult.NotEqual, 1, 257, true)]
     [InlineData(Compare.Types.CompareResult.Less, 1, 257, false)]
-    public async Task A_transaction_whose_conditions_read_too_many_values_is_not_proposed(
+    public void A_transaction_whose_conditions_read_too_many_values_is_not_proposed(
         Compare.Types.CompareResult result, int longer, int mebibytes, bool isProposed)
     {
         const int MebiByte = 1024 * 1024;
@@ -35,9 +33,7 @@ public sealed class ProposerTests
         }
 
         write.End();
-        var proposer = new Proposer(
-            new ProposalTable(new NodeId(1), 0, 1), new NodeStatus(new NodeId(1), new ClusterId(1)),
-            new PublishedState(machine.Publish(0, 0)), 0, int.MaxValue, 1, TimeProvider.System);
+        var rules = new AdmissionRules(KvSettings.Read(ReferenceConfig.Load()), new NodeId(1));
         var inner = new TxnRequest
         {
             Compare =
@@ -56,7 +52,6 @@ public sealed class ProposerTests
         {
             Txn = new TxnRequest { Success = { new RequestOp { RequestTxn = inner }, new RequestOp { RequestPut = new PutRequest { Key = Text("w") } } } },
         };
-        var proposed = await proposer.ProposeAsync<TxnResponse>(request, AuthCaller.Anonymous);
-        Assert.Equal(isProposed ? KvError.Stopped : KvError.TooManyOps, proposed.Error);           // no Raft actor is there to take it
+        Assert.Equal(isProposed ? null : KvError.TooManyOps, rules.CheckStore<TxnResponse>(machine.Publish(0, 0), request)?.Error);
     }
 }

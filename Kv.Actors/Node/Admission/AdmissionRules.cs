@@ -1,0 +1,153 @@
+using Kv.Actors.Apply;
+using Kv.Actors.Auth;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.Settings;
+using Kv.Actors.State;
+using Kv.Actors.Tenants.Admission;
+using Kv.Actors.Tenants.Records;
+
+namespace Kv.Actors.Admission;
+
+/// <summary>The decisions of the <see cref="RequestGate"/>, in its order. They depend only on their arguments and the settings.</summary>
+internal sealed class AdmissionRules(KvSettings settings, NodeId self)
+{
+    /// <summary>The table of exemptions. Alarms and the store's quotas and memory apply to every kind.</summary>
+    public static bool Applies(Rules rule, RequesterKind kind)
+    {
+        var exemptions = kind switch
+        {
+            RequesterKind.AdapterClient => Rules.LeaseOwner | Rules.DeleteScan,
+            RequesterKind.HealthCheck or RequesterKind.Extension => Rules.LeaseOwner | Rules.Tenant,
+            RequesterKind.Member => Rules.LeaseOwner | Rules.Tenant | Rules.Room | Rules.Leases,
+            _ => Rules.None,
+        };
+        return (exemptions & rule) == Rules.None;
+    }
+
+    /// <summary>Checks the caller's roles, and that a tenant's user names no lease of another tenant.</summary>
+    /// <returns>As <see cref="RequestAccess.CheckProposal"/>, or <see cref="KvError.LeaseNotFound"/> if the owner of a lease is not known.</returns>
+    public static KvError CheckPermissions(StoreRoot root, in Write write)
+    {
+        var error = write.Caller is null ? KvError.None : RequestAccess.CheckProposal(root.Auth, write.Request, write.Caller);
+        if (error != KvError.None || root.Tenants.IsEmpty || !Applies(Rules.LeaseOwner, write.Requester.Kind))
+        {
+            return error;
+        }
+
+        var (request, user) = (write.Request, write.Requester.User);
+        return request.Txn is { } txn ? CheckOwners(root, txn, user) : CheckOwner(root, request.Put?.Lease ?? request.LeaseRevoke?.ID ?? 0, user);
+    }
+
+    public Refusal? CheckScan(Tenant? tenant, RequesterKind kind, in Demand demand)
+    {
+        var isLimited = tenant is not null && (demand.Puts > 0 || Applies(Rules.DeleteScan, kind));
+        return isLimited && demand.ScannedKeys > settings.Tenants.MaxScanKeys ? Refusal.TenantScan : null;
+    }
+
+    /// <summary>Checks that a tenant may grow. The write that crosses a limit is accepted, so that being full is a state that every member reports.</summary>
+    /// <param name="reservedBytes">The growth by this member's writes that are not applied yet.</param>
+    /// <param name="isHeldByOthers">Whether the tenant is full only because of others' claims on history.</param>
+    public Refusal? CheckGrowth(StoreRoot root, Tenant owner, long reservedBytes, bool isHeldByOthers)
+    {
+        if (owner.QuotaBytes > 0 && root.TenantSpace.BytesOf(owner) + reservedBytes >= owner.QuotaBytes)
+        {
+            return isHeldByOthers ? Refusal.TenantHistory : Refusal.TenantQuota;
+        }
+
+        return KeyMemoryShareOf(root, owner).IsUsedUp ? Refusal.TenantKeyMemory : null;
+    }
+
+    /// <summary>Checks the limits of the whole store, and that the caller can take the response as a <typeparamref name="T"/>.</summary>
+    public Refusal? CheckStore<T>(StoreRoot root, InternalRaftRequest request)
+    {
+        var cost = WriteCost.Of(request);
+        if (WriteAdmission.IsOverQuota(cost, root.Kv.Stats, settings.QuotaBytes))
+        {
+            return Refusal.Quota;
+        }
+
+        if (cost != default && KeyMemoryOf(root).IsReachedBy(root.Kv.Stats))
+        {
+            return Refusal.KeyMemory;
+        }
+
+        if (WriteAdmission.IsOverEventQuota(cost, root.Kv.Stats, settings.EventQuotaBytes))
+        {
+            return Refusal.EventQuota;
+        }
+
+        if (request.Txn is { } txn && TxnValueLimit.IsTooMuch(root.Kv, txn))
+        {
+            return Refusal.ComparedBytes;
+        }
+
+        return TxnResponseLimit.IsTooMuch<T>(root.Kv, request, settings.Memory) ? Refusal.WriteResponse : null;
+    }
+
+    /// <summary>Checks that a client may get another lease.</summary>
+    /// <param name="owner">The tenant whose share applies; null for none.</param>
+    public Refusal? CheckLease(StoreRoot root, Tenant? owner, in LeaseCounts counts)
+    {
+        if (owner is not null && LeaseShareOf(root, owner, counts).IsUsedUp)
+        {
+            return Refusal.TenantLeases;
+        }
+
+        return new SharedLimit(settings.MaxLeases).Admits(root.Kv.Stats.Leases + counts.Pending, counts.FromReserve) ? null : Refusal.Leases;
+    }
+
+    /// <summary>Whether a tenant's puts are refused.</summary>
+    public bool IsFull(StoreRoot root, Tenant tenant) => CheckGrowth(root, tenant, reservedBytes: 0, isHeldByOthers: false) is not null;
+
+    public KeyMemoryLimit KeyMemoryOf(StoreRoot root) => KeyMemoryLimit.Of(root.Members, self, settings.KeyMemoryBytes);
+
+    public TenantShare KeyMemoryShareOf(StoreRoot root, Tenant tenant)
+    {
+        var limit = KeyMemoryOf(root);
+        var used = limit.UsedBy(root.Kv.Stats);
+        var own = Math.Min(used, root.TenantSpace.MemoryBytesOf(tenant));      // the limit counts some tombstones only in part
+        return TenantShare.Of(limit.Bytes, used, own);
+    }
+
+    public TenantShare LeaseShareOf(StoreRoot root, Tenant tenant, in LeaseCounts counts = default) =>
+        TenantShare.Of(settings.MaxLeases, root.Kv.Stats.Leases + counts.Pending, root.TenantSpace.LeasesOf(tenant) + counts.PendingOfTenant);
+
+    private static KvError CheckOwners(StoreRoot root, TxnRequest txn, string user)
+    {
+        var result = KvError.None;
+        for (var i = 0; i < txn.Success.Count + txn.Failure.Count && result != KvError.PermissionDenied; i++)
+        {
+            var operation = i < txn.Success.Count ? txn.Success[i] : txn.Failure[i - txn.Success.Count];
+            var error = operation.RequestTxn is { } inner ? CheckOwners(root, inner, user) : CheckOwner(root, operation.RequestPut?.Lease ?? 0, user);
+            result = error == KvError.None ? result : error;
+        }
+
+        return result;
+    }
+
+    /// <summary>etcd protects a lease only by its keys. A foreign key on an empty lease would keep the owner from renewing and revoking it.</summary>
+    private static KvError CheckOwner(StoreRoot root, long id, string user)
+    {
+        if (id == 0 || root.TenantOf(user) is not { } sender)
+        {
+            return KvError.None;
+        }
+
+        var lease = new LeaseId(id);
+        if (!root.LeaseKeys.Contains(lease))
+        {
+            return KvError.LeaseNotFound;
+        }
+
+        var ownerId = root.LeaseKeys.OwnerOf(lease);
+        if (ownerId == 0 || ownerId == sender.Id || root.Tenants.Find(ownerId) is not { } owner)
+        {
+            return KvError.None;
+        }
+
+        var isPermitted = root.Auth.Users.TryGetValue(user, out var known) && (known.IsAdmin || known.Has(owner.RoleName));
+        return isPermitted ? KvError.None : KvError.PermissionDenied;
+    }
+}

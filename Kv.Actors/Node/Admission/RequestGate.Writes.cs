@@ -1,0 +1,242 @@
+using Kv.Actors.Apply;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.Replication;
+using Kv.Actors.State;
+using Kv.Actors.Tenants.Admission;
+
+namespace Kv.Actors.Admission;
+
+/// <content>The steps of a write, in their order. Each calls the next. A step that has to wait continues in a method of its own.</content>
+internal sealed partial class RequestGate
+{
+    /// <summary>Admits and replicates a write. A write that the gate refuses does not enter the log.</summary>
+    /// <typeparam name="T">The message that applying the write gives.</typeparam>
+    public Task<Outcome<T>> WriteAsync<T>(in Write write)
+        where T : class
+    {
+        var root = Root;
+        if (CompactingTenant(root, write) is { } tenant)
+        {
+            return CompactAsync<T>(write, tenant);
+        }
+
+        return AdmissionRules.CheckPermissions(root, write) switch
+        {
+            KvError.None => WritePermittedAsync<T>(root, write),
+            KvError.AuthOldRevision => FailAsync<T>(turn: null, KvError.AuthOldRevision),      // revisions only grow
+            _ => WriteIfPermittedAsync<T>(write),
+        };
+    }
+
+    /// <summary>Checks the permissions again after a linearizable read: this member may not have applied the grant of a role or a lease yet.</summary>
+    private async Task<Outcome<T>> WriteIfPermittedAsync<T>(Write write)
+        where T : class
+    {
+        Outcome<StoreRoot> root;
+        do
+        {
+            root = await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        while (root.Error == KvError.LeaderChanged);           // like a write, this read waits for the next leader
+
+        if (root.Ok && CompactingTenant(root.Value, write) is { } tenant)
+        {
+            return await CompactAsync<T>(write, tenant).ConfigureAwait(false);
+        }
+
+        // A missing lease is an error only in the branch that runs, so the state machine decides.
+        var error = root.Ok ? AdmissionRules.CheckPermissions(root.Value, write) : root.Error;
+        return error is KvError.None or KvError.LeaseNotFound ? await WritePermittedAsync<T>(Root, write).ConfigureAwait(false) : error;
+    }
+
+    private Task<Outcome<T>> WritePermittedAsync<T>(StoreRoot root, in Write write)
+        where T : class
+    {
+        if (RequestValidation.CheckName(write.Request) is var tooLong and not KvError.None)
+        {
+            return FailAsync<T>(turn: null, tooLong);
+        }
+
+        return NeedsTurn(root, write.Requester) ? WriteInTurnAsync<T>(root, write) : WriteWhenRoomAsync<T>(write, turn: null);
+    }
+
+    private Task<Outcome<T>> WriteWhenRoomAsync<T>(in Write write, Turn? turn)
+        where T : class
+    {
+        if (!_queue.IsClear && AdmissionRules.Applies(Rules.Room, write.Requester.Kind))
+        {
+            if (!_setup.Settings.QueuesProposals && _setup.Member.Waiting.Count + _queue.Count >= _setup.Settings.MaxWaitingProposals)
+            {
+                return RefuseAsync<T>(write, turn, Refusal.Proposals);
+            }
+
+            // An extension can send writes without awaiting each, and they keep their order.
+            var followsLarge = write.Requester.Kind == RequesterKind.Extension && _queue.HasLargeOf(write.Requester.Call);
+            var isLarge = followsLarge || write.Request.CalculateSize() > ProposalTable.SmallBytes;
+            if (isLarge || !_queue.LetsSmallPass())
+            {
+                return QueueAsync<T>(write, turn, isLarge);
+            }
+        }
+
+        // A write that has waited skips this check, because it takes the place of one that has ended.
+        return UnappliedEntries > Limits.MaxApplyGap ? RefuseAsync<T>(write, turn, Refusal.UnappliedEntries) : WriteIfSpaceAsync<T>(write, turn);
+    }
+
+    private Task<Outcome<T>> QueueAsync<T>(Write write, Turn? turn, bool isLarge)
+        where T : class
+    {
+        if (_queue.Count >= MaxQueued)
+        {
+            return GiveUpAsync(Refusal.QueuedWrites);
+        }
+
+        var resumed = _setup.Shared.Executor.Promise<Task<Outcome<T>>>();
+        _queue.Add(write.Requester.Call, isLarge, reason => resumed.SetResult(ResumeAsync(reason)), write.Requester.BeginWait());
+        return resumed.Task.Unwrap();
+
+        // It is async so that an exception reaches the caller, and not the queue.
+        async Task<Outcome<T>> ResumeAsync(KvError reason)
+        {
+            var answer = reason switch
+            {
+                KvError.None => WriteIfSpaceAsync<T>(write, turn),
+                KvError.Timeout => GiveUpAsync(isLarge ? Refusal.ProposalBytes : Refusal.Proposals),
+                _ => FailAsync<T>(turn, reason),
+            };
+            return await answer.ConfigureAwait(false);
+        }
+
+        Task<Outcome<T>> GiveUpAsync(Refusal refusal) => RefuseAsync<T>(write, turn, refusal with { Error = write.Requester.Reader.Busy });
+    }
+
+    private Task<Outcome<T>> WriteIfSpaceAsync<T>(in Write write, Turn? turn)
+        where T : class
+    {
+        var root = Root;
+        if (WriteAdmission.Check(write.Request, root.Takeover, root.Alarms) is var alarm and not KvError.None)
+        {
+            return WriteUnderAlarmAsync<T>(root, write, turn, alarm);
+        }
+
+        return Decisions.CheckStore<T>(root, write.Request) is { } refusal ? RefuseAsync<T>(write, turn, refusal) : WriteIfLeaseFitsAsync<T>(root, write, turn);
+    }
+
+    /// <summary>Another member may have acknowledged the end of an alarm or a takeover that is not applied here yet. The state machine then decides.</summary>
+    private async Task<Outcome<T>> WriteUnderAlarmAsync<T>(StoreRoot root, Write write, Turn? turn, KvError alarm)
+        where T : class
+    {
+        var status = _setup.Member.Status;
+        var isCurrent = status.Raft.IsLeader && (status.IsAloneAndCurrent(root) || root.AppliedIndex >= status.HighestPossibleCommit);
+        var answer = isCurrent ? FailAsync<T>(turn, alarm) : WriteIfLeaseFitsAsync<T>(root, write, turn);
+        var outcome = await answer.ConfigureAwait(false);
+        if (outcome.Error == KvError.NoSpace)
+        {
+            ReportAlarm(write.Requester);
+        }
+
+        return outcome;
+    }
+
+    private Task<Outcome<T>> WriteIfLeaseFitsAsync<T>(StoreRoot root, in Write write, Turn? turn)
+        where T : class =>
+        write.NewLease.IsNone || !AdmissionRules.Applies(Rules.Leases, write.Requester.Kind) ? ProposeAsync<T>(root, write, turn) : GrantAsync<T>(write, turn);
+
+    private async Task<Outcome<T>> GrantAsync<T>(Write write, Turn? turn)
+        where T : class
+    {
+        if (BeginGrant(write.Requester, out var tenant, out var client) is { } refusal)
+        {
+            return await RefuseAsync<T>(write, turn, refusal).ConfigureAwait(false);
+        }
+
+        var granted = LeaseId.None;
+        try
+        {
+            var outcome = await ProposeAsync<T>(Root, write, turn).ConfigureAwait(false);
+            granted = outcome.Ok ? write.NewLease : LeaseId.None;
+            return outcome;
+        }
+        finally
+        {
+            lock (_grantGate)
+            {
+                _grants.End(tenant, client, granted);
+            }
+        }
+    }
+
+    private Refusal? BeginGrant(in Requester requester, out int tenant, out string? client)
+    {
+        using var locked = _grantGate.EnterScope();
+        var root = Root;
+        var owner = AdmissionRules.Applies(Rules.Tenant, requester.Kind) ? root.TenantOf(requester.User) : null;
+        var isFromReserve = new SharedLimit(_setup.Settings.MaxLeases).IsShort(root.Kv.Stats.Leases + _grants.Pending);
+        tenant = owner?.Id ?? 0;
+        client = isFromReserve ? requester.Name : null;
+        var refusal = Decisions.CheckLease(root, owner, _grants.CountsOf(tenant, client));
+        if (refusal is null)
+        {
+            _grants.Begin(tenant, client);
+        }
+
+        return refusal;
+    }
+
+    private Task<Outcome<T>> ProposeAsync<T>(StoreRoot root, in Write write, Turn? turn)
+        where T : class
+    {
+        if (write.Request.LeaseGrant is { } grant)
+        {
+            grant.TTL = Math.Max(grant.TTL, _setup.Settings.MinLeaseTtlSeconds);       // before it is applied, because the minimum may differ between members
+        }
+
+        return _setup.Proposer.ProposeAdmitted<T>(write.Request, HeaderOf(root, write), turn, out var answer) switch
+        {
+            KvError.None => answer,
+            KvError.RequestTooLarge => RefuseAsync<T>(write, turn, Refusal.RequestBytes),
+            KvError.RequestTooManyRequests => RefuseAsync<T>(write, turn, Refusal.Proposals),
+            var error => FailAsync<T>(turn, error),
+        };
+    }
+
+    private static RequestHeader HeaderOf(StoreRoot root, in Write write)
+    {
+        var header = write.Caller is { } caller
+            ? new RequestHeader { User = caller.User, AuthRevision = caller.Revision }
+            : new RequestHeader { Internal = true };
+        if (write.Requester.Kind != RequesterKind.Client)
+        {
+            header.ClientUser = write.Requester.User;
+        }
+
+        if (write.Request.BodyCase is InternalRaftRequest.BodyOneofCase.LeaseGrant or InternalRaftRequest.BodyOneofCase.Module)
+        {
+            header.Tenant = root.TenantOf(write.Requester.User)?.Id ?? 0;
+        }
+
+        return header;
+    }
+
+    private async Task<Outcome<T>> RefuseAsync<T>(Write write, Turn? turn, Refusal refusal)
+        where T : class
+    {
+        turn?.Count(requests: 0, refusals: refusal.IsOfTenant ? 1 : 0);
+        turn?.Dispose();
+        Report(write.Requester, refusal);
+        if (refusal == Refusal.Quota)                          // the store raises the alarm for memory itself
+        {
+            await _setup.Proposer.RaiseNoSpaceAsync().ConfigureAwait(false);
+        }
+
+        return refusal.Error;
+    }
+
+    private static Task<Outcome<T>> FailAsync<T>(Turn? turn, KvError error)
+        where T : class
+    {
+        turn?.Dispose();
+        return Task.FromResult<Outcome<T>>(error);
+    }
+}

@@ -1,0 +1,185 @@
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+using Kv.Actors.Requests;
+using Kv.Actors.State;
+using Kv.Actors.Tenants.Admission;
+using Kv.Actors.Tenants.Records;
+using Kv.Actors.Tenants.Scheduling;
+
+namespace Kv.Actors.Admission;
+
+/// <summary>Admits the reads and writes of every protocol and of extensions: lets them wait, applies the rules, and reports refusals. Thread-safe.</summary>
+/// <remarks>
+/// <code>
+///  step                                                          reads   writes
+///  1  permissions, and the owners of leases                              x         a protocol checks its reads itself
+///  2  wait for the tenant's turn                                 x       x
+///  3  the tenant's scanned keys, quota and share of key memory           x
+///  4  wait for room among the member's proposals                         x
+///  5  alarms, quotas, memory of keys, size of the response               x
+///  6  leases: the tenant's share, then the cluster's limit               x
+/// </code>
+/// <see cref="AdmissionRules"/> has the decisions and the exemptions. Without tenants and without a shortage, a put passes without a lock or a wait.
+/// </remarks>
+internal sealed partial class RequestGate
+{
+    /// <summary>The bound of the queue of writes, as a multiple of the automatic limit of proposals.</summary>
+    private const int QueuedPerProposal = 4;
+
+    private readonly NodeSetup _setup;
+    private readonly PublishedState _published;
+    private readonly LinearizableReader _reads;
+    private readonly Func<Tenant, long, Task<Outcome<object>>> _releaseHistory;
+    private readonly WriteQueue _queue;
+    private readonly LeaseGrants _grants;
+    private readonly Lock _quotaGate = new(), _grantGate = new();
+
+    /// <param name="releaseHistory">Executes a tenant's Compact to a revision.</param>
+    public RequestGate(RunningCore node, Func<Tenant, long, Task<Outcome<object>>> releaseHistory)
+    {
+        var (settings, member, shared) = (node.Setup.Settings, node.Setup.Member, node.Setup.Shared);
+        (_setup, _published, _reads, _releaseHistory) = (node.Setup, member.PublishedState, node.Reads, releaseHistory);
+        Decisions = new AdmissionRules(settings, member.Status.Self);
+        Scheduler = new TenantScheduler(settings.Tenants, shared.Clock, shared.Executor);
+        _grants = new LeaseGrants(lease => Root.LeaseKeys.Contains(lease));
+        _queue = new WriteQueue(
+            member.Waiting, settings.MaxWaitingProposals, settings.Memory.WaitingWriteBytes, settings.RequestTimeout, shared.Clock, shared.Executor);
+        member.Waiting.Taken = _queue.Wake;
+        PublishLimits();
+    }
+
+    public AdmissionRules Decisions { get; }
+
+    public TenantScheduler Scheduler { get; }
+
+    public TenantQuotas Quotas { get; } = new();
+
+    private StoreRoot Root => _published.Current;
+
+    private long UnappliedEntries => Math.Max(0, (long)_setup.Member.Status.CommitIndex - (long)_setup.Member.Status.AppliedIndex);
+
+    private int MaxQueued => _setup.Settings.QueuesProposals ? QueuedPerProposal * _setup.Settings.MaxWaitingProposals : _setup.Settings.MaxWaitingProposals;
+
+    /// <summary>Whether requests take turns in a state. If not, a protocol need not compute the requester and the demand of a read.</summary>
+    public static bool HasTurns(StoreRoot root) => !root.Tenants.IsEmpty;
+
+    /// <summary>Waits for a read's turn, and begins to measure the read. Get the state first, so that the wait for the leader is not charged.</summary>
+    /// <returns>Null if it needs no turn. The read is refused if the turn has an error.</returns>
+    public async ValueTask<Turn?> EnterReadAsync(StoreRoot root, Requester requester, Demand demand)
+    {
+        var turn = await EnterAsync(root, requester, demand.FirstKey, demand.ReadWeight).ConfigureAwait(false);
+        turn?.BeginRead();
+        return turn;
+    }
+
+    /// <summary>Waits for the turn of several writes that share a module's entry. <see cref="ReserveInBatch"/> then admits each.</summary>
+    /// <returns>As <see cref="EnterReadAsync"/>.</returns>
+    public ValueTask<Turn?> EnterBatchAsync(Requester requester, Demand demand) => EnterAsync(Root, requester, demand.FirstKey, demand.WriteWeight);
+
+    /// <summary>Reserves the growth of one write of a batch until the turn ends; false if it is refused.</summary>
+    public bool ReserveInBatch(StoreRoot root, in Requester requester, ReadOnlySpan<Growth> growth, Turn turn)
+    {
+        var refusal = Reserve(root, growth, turn);
+        if (refusal is not null)
+        {
+            Report(requester, refusal);
+        }
+
+        return refusal is null;
+    }
+
+    /// <summary>Counts a write that its adapter answers without a proposal, and delays the answer if the tenant has used up its share.</summary>
+    public async ValueTask ChargeUnproposedAsync(StoreRoot root, Requester requester)
+    {
+        if (NeedsTurn(root, requester))
+        {
+            using var turn = await TakeTurnAsync(root.TenantOf(requester.User), requester, RequestWeight.OfRefusal).ConfigureAwait(false);
+            turn.Measured = turn.Weight;
+        }
+    }
+
+    /// <summary>Charges the part of a read that has run after its turn.</summary>
+    public void Charge(StoreRoot root, string user, ReadOnlySpan<byte> firstKey, TimeSpan cost)
+    {
+        if (HasTurns(root))
+        {
+            Scheduler.Charge(root.TenantOf(user, firstKey), cost);
+        }
+    }
+
+    /// <summary>Counts a renewal for its tenant. It never waits.</summary>
+    public void PassRenewal(StoreRoot root, string user)
+    {
+        if (HasTurns(root))
+        {
+            Scheduler.Pass(root.TenantOf(user));
+        }
+    }
+
+    /// <summary>Reports a write that the NOSPACE alarm has refused.</summary>
+    public void ReportAlarm(in Requester requester)
+    {
+        var root = Root;
+        Report(requester, Decisions.KeyMemoryOf(root).IsReachedBy(root.Kv.Stats) ? Refusal.KeyMemory : Refusal.SpaceAlarm);
+    }
+
+    private static bool NeedsTurn(StoreRoot root, in Requester requester) => HasTurns(root) && AdmissionRules.Applies(Rules.Tenant, requester.Kind);
+
+    private async ValueTask<Turn?> EnterAsync(StoreRoot root, Requester requester, ReadOnlyMemory<byte> firstKey, TimeSpan weight)
+    {
+        if (!NeedsTurn(root, requester))
+        {
+            return null;
+        }
+
+        var turn = await TakeTurnAsync(root.TenantOf(requester.User, firstKey.Span), requester, weight).ConfigureAwait(false);
+        ReportIfRefused(requester, turn);
+        return turn;
+    }
+
+    private ValueTask<Turn> TakeTurnAsync(Tenant? tenant, in Requester requester, TimeSpan weight) =>
+        Scheduler.TryEnter(tenant, weight, out var turn) ? ValueTask.FromResult(turn) : Scheduler.WaitAsync(turn, requester.BeginWait());
+
+    /// <summary>Reserves space in the quotas of all owners, or of none.</summary>
+    private Refusal? Reserve(StoreRoot root, ReadOnlySpan<Growth> growth, Turn turn)
+    {
+        using var locked = _quotaGate.EnterScope();
+        foreach (var (owner, _) in growth)
+        {
+            if (owner is not null && Decisions.CheckGrowth(root, owner, Quotas.ReservedBy(owner), Quotas.HeldByOthers.Contains(owner.Id)) is { } refusal)
+            {
+                return refusal;
+            }
+        }
+
+        Quotas.Reserve(growth, turn);
+        return null;
+    }
+
+    private void ReportIfRefused(in Requester requester, Turn turn)
+    {
+        if (turn.Error == KvError.RequestTooManyRequests)
+        {
+            Report(requester, turn.Waiter is null ? Refusal.TenantQueue : Refusal.TenantWait);
+        }
+    }
+
+    private void Report(in Requester requester, Refusal refusal) => _setup.Refusals.Report(refusal.Limit, refusal.Setting, requester.Name);
+
+    private void PublishLimits()
+    {
+        var (refusals, settings, proposals) = (_setup.Refusals, _setup.Settings, _setup.Member.Waiting);
+        refusals.Publish(Refusal.Proposals.Limit, () => proposals.Count, () => settings.MaxWaitingProposals);
+        refusals.Publish(Refusal.ProposalBytes.Limit, () => proposals.Bytes, () => settings.Memory.WaitingWriteBytes);
+        refusals.Publish(Refusal.QueuedWrites.Limit, () => _queue.Count, () => MaxQueued);
+        refusals.Publish(Refusal.UnappliedEntries.Limit, () => UnappliedEntries, static () => Limits.MaxApplyGap);
+        refusals.Publish(Refusal.Quota.Limit, () => Root.Kv.Stats.SizeBytesWithoutEvents, () => Math.Max(0, settings.QuotaBytes));
+        refusals.Publish(Refusal.KeyMemory.Limit, () => Decisions.KeyMemoryOf(Root).UsedBy(Root.Kv.Stats), () => Decisions.KeyMemoryOf(Root).Bytes);
+        refusals.Publish(Refusal.EventQuota.Limit, () => Root.Kv.Stats.EventBytes, () => settings.EventQuotaBytes);
+        refusals.Publish(Refusal.Leases.Limit, () => Root.Kv.Stats.Leases, () => settings.MaxLeases);
+        foreach (var refusal in Refusal.WithoutUse)
+        {
+            _setup.Shared.Metrics.LimitRefusals.With(refusal.Limit);
+        }
+    }
+}
