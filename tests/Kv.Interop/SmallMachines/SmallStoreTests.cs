@@ -38,8 +38,8 @@ public sealed class SmallStoreTests
 
         var all = new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End };
         var inOnePiece = new TxnRequest { Success = { new RequestOp { RequestRange = all } } };
-        var tooLarge = await Assert.ThrowsAsync<RpcException>(() => client.Keys.TxnAsync(inOnePiece).ResponseAsync);
-        Assert.Equal(StatusCode.ResourceExhausted, tooLarge.StatusCode);
+        var read = await client.Keys.TxnAsync(inOnePiece);
+        Assert.Equal(Keys, read.Responses[0].ResponseRange.Kvs.Count(static kv => kv.Value.Length == ValueBytes));
         await CtlAsync(member.Server, "snapshot", "save", Path.Combine(member.Server.Scratch, "saved.db"));
         await member.KillAndRestartAsync();
 
