@@ -61,9 +61,9 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>Returns a container's memory limit in MiB with which <see cref="KeyBytes"/> is at least so large, in either build of the program.</summary>
     public static long MebibytesForKeys(long keyBytes)
     {
-        var keys = (keyBytes / MiB) + 1;
+        var keys = ((keyBytes - 1) / MiB) + 1;
         var heap = Math.Min(keys * 4, (keys * 3) + 192);
-        return heap + Math.Max((heap / 3) + 1, 96);
+        return heap + Math.Max((heap + 2) / 3, 96);
     }
 
     private long Part(int divisor, long most) => Math.Min(HeapBytes / divisor, most);
