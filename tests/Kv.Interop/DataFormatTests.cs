@@ -153,11 +153,8 @@ public sealed class DataFormatTests
     }
 
     private static async Task<string> DescribeAsync(KvServer server, string user) =>
-        (await Command.RunAsync("bash", [Path.Combine(_formats, "describe"), server.Endpoint, Compacted], variables: As(user))).Succeeded();
+        (await Command.RunAsync("bash", [Path.Combine(_formats, "describe"), server.Endpoint, Compacted], variables: Login.As(user))).Succeeded();
 
     private static async Task<string> CtlAsync(KvServer server, string user, params string[] arguments) =>
-        (await Command.RunAsync("etcdctl", ["--endpoints", server.Endpoint, .. arguments], variables: As(user))).Succeeded();
-
-    private static Dictionary<string, string> As(string user) =>
-        user.Length > 0 ? new() { ["ETCDCTL_API"] = "3", ["ETCDCTL_USER"] = user } : new() { ["ETCDCTL_API"] = "3" };
+        (await Command.RunAsync("etcdctl", ["--endpoints", server.Endpoint, .. arguments], variables: Login.As(user))).Succeeded();
 }

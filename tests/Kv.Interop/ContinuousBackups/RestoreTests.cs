@@ -67,7 +67,7 @@ public sealed partial class RestoreTests
         var settings = $"""
             chmod +x '{programs}/kvactors'
             trap 'jobs -p | xargs -r kill' EXIT
-            export ETCDCTL_USER=root:change-me
+            export ETCDCTL_USER=root:change-me ETCDCTL_DIAL_TIMEOUT=30s
             backup='{backup.Location}' keys='{backup.Folder}/keys' client=http://127.0.0.1:{FreePorts.Next()} peer=http://127.0.0.1:{FreePorts.Next()}
             """;
 

@@ -161,7 +161,7 @@ public sealed partial class StoredBackupTests : IAsyncLifetime
     private static async Task<string> DescribeAsync(KvServer server, string user)
     {
         var describe = Path.Combine(AppContext.BaseDirectory, "DataFormats", "describe");
-        Dictionary<string, string> login = user.Length > 0 ? new() { ["ETCDCTL_USER"] = user } : [];
+        var login = Login.As(user);
         return (await Command.RunAsync("bash", [describe, server.Endpoint, "40"], variables: login)).Succeeded();
     }
 
