@@ -3,6 +3,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Raft;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Replication;
 
@@ -19,7 +20,7 @@ internal static class RequestEncoder
         var size = request.CalculateSize();
         if (ValueBytes(request) < size / 2)
         {
-            return request.ToByteArray();
+            return LargeArrays.Allocate(request, static whole => whole.ToByteArray());
         }
 
         var bytes = memory.Reserve(size);

@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace Kv.Persistence.GarbageCollection;
 
 /// <summary>Allocates the arrays for large records and values, whose allocation must not fail while the heap has room.</summary>
@@ -19,19 +21,39 @@ internal static class LargeArrays
         return copy;
     }
 
+    /// <summary>Returns an array with a copy of the bytes.</summary>
+    public static byte[] CopyOf(in ReadOnlySequence<byte> bytes)
+    {
+        var copy = Allocate(checked((int)bytes.Length));
+        bytes.CopyTo(copy);
+        return copy;
+    }
+
+    /// <summary>Like <see cref="Array.Resize"/>.</summary>
+    public static void Resize(ref byte[] array, int length)
+    {
+        var resized = Allocate(length, static bytes => new byte[bytes]);
+        array.AsSpan(0, Math.Min(array.Length, length)).CopyTo(resized);
+        array = resized;
+    }
+
+    /// <summary>Runs a function that allocates large arrays. It must have no other effect, because it may run twice.</summary>
+    public static TResult Allocate<TState, TResult>(TState state, Func<TState, TResult> allocate) => Allocate(state, allocate, ReleaseFreeRegions);
+
     /// <summary>Allocates from a given heap, and tries once more after that has released its free memory.</summary>
-    internal static byte[] Allocate(int length, Func<int, byte[]> allocate, Action release)
+    internal static TResult Allocate<TState, TResult>(TState state, Func<TState, TResult> allocate, Action release)
     {
         try
         {
-            return allocate(length);
+            return allocate(state);
         }
         catch (OutOfMemoryException)
         {
             release();
-            return allocate(length);
+            return allocate(state);
         }
     }
 
-    private static void ReleaseFreeRegions() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+    /// <summary>Compacts the heap and returns its free memory to the operating system. It pauses the process.</summary>
+    public static void ReleaseFreeRegions() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 }

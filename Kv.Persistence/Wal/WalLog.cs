@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Io;
 
 namespace Kv.Persistence.Wal;
@@ -18,7 +19,7 @@ namespace Kv.Persistence.Wal;
 internal sealed class WalLog : IDisposable
 {
     private const int PageBytes = 4096;
-    private const int KeptPagesBytes = 1 << 20;
+    private const int KeptPagesBytes = 4 << 20;
     private const int LargeWriteBytes = 8 << 10;
     private const int PrepareAfterBytes = 64 << 10;
     private readonly IDisk _disk;
@@ -246,7 +247,7 @@ internal sealed class WalLog : IDisposable
         var whole = (int)Math.Min((used + PageBytes - 1) & ~(PageBytes - 1), _fileBytes - page);
         if (_pages.Length < whole)
         {
-            Array.Resize(ref _pages, Math.Max(whole, _pages.Length * 2));
+            LargeArrays.Resize(ref _pages, Math.Max(whole, Math.Min(_pages.Length * 2, KeptPagesBytes)));
         }
 
         run.CopyTo(_pages.AsSpan(held));
@@ -256,7 +257,7 @@ internal sealed class WalLog : IDisposable
         _pages.AsSpan(last, used - last).CopyTo(_pages);
         if (_pages.Length > KeptPagesBytes)
         {
-            Array.Resize(ref _pages, PageBytes);
+            LargeArrays.Resize(ref _pages, PageBytes);
         }
     }
 

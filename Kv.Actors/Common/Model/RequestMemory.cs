@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Model;
 
@@ -32,8 +33,7 @@ internal sealed class RequestMemory
     {
         if (bytes >= ValueSegments.LargeValueBytes)
         {
-            // Pinned arrays are allocated apart from small objects, and never move.
-            return new Block(GC.AllocateUninitializedArray<byte>(bytes, pinned: _pins)).Memory;
+            return Allocate(bytes).Memory;
         }
 
         while (true)
@@ -49,7 +49,7 @@ internal sealed class RequestMemory
                 if (_current == block)
                 {
                     var next = Math.Clamp(block.Bytes.Length * 2, FirstArrayBytes, ValueSegments.SegmentBytes);
-                    Volatile.Write(ref _current, new Block(GC.AllocateUninitializedArray<byte>(Math.Max(next, bytes), pinned: _pins)));
+                    Volatile.Write(ref _current, Allocate(Math.Max(next, bytes)));
                 }
             }
         }
@@ -68,6 +68,9 @@ internal sealed class RequestMemory
         place = default;
         return false;
     }
+
+    /// <summary>Pinned arrays are allocated apart from small objects, and never move.</summary>
+    private static Block Allocate(int bytes) => new(LargeArrays.Allocate(bytes, static length => GC.AllocateUninitializedArray<byte>(length, pinned: _pins)));
 
     /// <summary>An array that only this class hands out parts of. Its type identifies those parts.</summary>
     private sealed class Block(byte[] bytes) : MemoryManager<byte>

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
+using Kv.Persistence.GarbageCollection;
 using Proto = Kv.Actors.Protos.Raft;
 
 namespace Kv.Actors.Peers;
@@ -20,7 +21,7 @@ public static class PeerWire
     public static byte[] Encode(PeerMessage message)
     {
         var encoder = new PeerEncoder(message);
-        var bytes = GC.AllocateUninitializedArray<byte>(encoder.Size);
+        var bytes = LargeArrays.Allocate(encoder.Size);
         encoder.Write(bytes);
         return bytes;
     }

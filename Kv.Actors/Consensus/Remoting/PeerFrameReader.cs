@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Remoting;
 
@@ -14,7 +15,7 @@ namespace Kv.Actors.Remoting;
 internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxBytes, bool shares)
 {
     private const int FirstLargeBytes = 4 << 20;
-    private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(bufferBytes);
+    private readonly byte[] _buffer = LargeArrays.Allocate(bufferBytes);
     private int _start;
     private int _end;
     private volatile bool _hasRead;
@@ -67,7 +68,7 @@ internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxByt
     private async ValueTask<ReadOnlyMemory<byte>> ReadLargeAsync(CancellationToken cancel)
     {
         var length = PeerFrame.ReadHead(_buffer, maxBytes);
-        var message = GC.AllocateUninitializedArray<byte>(Math.Min(length, FirstLargeBytes));
+        var message = LargeArrays.Allocate(Math.Min(length, FirstLargeBytes));
         var there = _end - PeerFrame.HeadBytes;
         _buffer.AsSpan(PeerFrame.HeadBytes, there).CopyTo(message);
         (_start, _end) = (0, 0);
@@ -75,7 +76,7 @@ internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxByt
         {
             if (there == message.Length)
             {
-                Array.Resize(ref message, (int)Math.Min(length, message.Length * 2L));
+                LargeArrays.Resize(ref message, (int)Math.Min(length, message.Length * 2L));
             }
 
             var count = await stream.ReadAsync(message.AsMemory(there), cancel).ConfigureAwait(false);

@@ -35,6 +35,9 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <summary>A full collection costs as much as the heap is large, so one is started only for this part of the heap or of the store's files.</summary>
     private const int CollectedPart = 8;
 
+    /// <summary>A running member's writes are not delayed for fewer bytes of unmoved values.</summary>
+    private const long LeastBacklogBytes = 12 << 20;
+
     private readonly Lock _moving = new();                     // one thread moves values at a time
     private readonly long _newest = memoryBytes * 3 / 8;       // bytes that always stay in memory; older values move after as many new bytes
     private long _unmarked;                                    // bytes applied since the last mark, and since values were last moved to the log
@@ -82,8 +85,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <summary>Counts applied bytes, and starts moving older values to the log once enough have accumulated. Call it on the store's thread.</summary>
     /// <param name="root">The state with these changes.</param>
     /// <param name="bytes">Their size.</param>
-    /// <param name="isReplay">Whether they were in the log when the node started. The call then moves values itself if the executor is behind.</param>
-    /// <param name="executor">Moves the values.</param>
+    /// <param name="isReplay">Whether they were in the log when the node started.</param>
+    /// <param name="executor">Moves the values. If it is far behind, the call moves them itself.</param>
     /// <param name="expectsCheckpoint">Whether checkpoints are incremental, and so usually take the values before memory is full.</param>
     public void Applied(MvccRoot root, long bytes, bool isReplay, BackgroundExecutor executor, bool expectsCheckpoint = false)
     {
@@ -117,10 +120,10 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
                 _isMovingToLog = false;
             });
         }
-        else if (isReplay && _unmoved >= memoryBytes)
+        else if (_unmoved >= (isReplay ? memoryBytes : Math.Max(memoryBytes, LeastBacklogBytes)))
         {
             _unmoved = 0;
-            MoveToLogOrStop(root, log);                        // a replay can outpace the background work until the memory is full
+            MoveToLogOrStop(root, log);                        // large writes can outpace the background work until the memory is full
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Persistence.Journal;
 
@@ -103,16 +104,20 @@ public readonly record struct JournalFrame(
         ArgumentNullException.ThrowIfNull(serializer);
         var bytes = serializer.SizeOf(payload);
         WriteHead(target, bytes);
-        serializer.Write(payload, target.GetSpan(bytes)[..bytes]);
+        var withTail = bytes + TextBytes;                      // a second request would double a large buffer
+        var room = LargeArrays.Allocate((target, withTail), static wanted => wanted.target.GetMemory(wanted.withTail));
+        serializer.Write(payload, room.Span[..bytes]);
         target.Advance(bytes);
         WriteTail(target);
     }
 
+    private int TextBytes =>
+        12 + Encoding.UTF8.GetByteCount(SerializerManifest) + Encoding.UTF8.GetByteCount(Manifest) + Encoding.UTF8.GetByteCount(WriterGuid);
+
     private void WriteHead(IBufferWriter<byte> target, int payloadBytes)
     {
-        var texts = 12 + Encoding.UTF8.GetByteCount(SerializerManifest) + Encoding.UTF8.GetByteCount(Manifest) + Encoding.UTF8.GetByteCount(WriterGuid);
         var span = target.GetSpan(FixedBytes);
-        BinaryPrimitives.WriteInt32LittleEndian(span, checked(FixedBytes + payloadBytes + texts));
+        BinaryPrimitives.WriteInt32LittleEndian(span, checked(FixedBytes + payloadBytes + TextBytes));
         BinaryPrimitives.WriteInt64LittleEndian(span[4..], SequenceNr);
         BinaryPrimitives.WriteInt64LittleEndian(span[12..], Timestamp);
         BinaryPrimitives.WriteInt32LittleEndian(span[20..], SerializerId);

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.ZooKeeperTree.Wire;
 
@@ -10,7 +11,7 @@ internal sealed class JuteWriter(int capacity = 256)
     /// <summary>A frame's length field, xid, zxid and error.</summary>
     public const int ReplyHeaderBytes = 20;
 
-    private byte[] _buffer = GC.AllocateUninitializedArray<byte>(capacity);
+    private byte[] _buffer = LargeArrays.Allocate(capacity);
 
     public int Length { get; private set; }
 
@@ -99,7 +100,7 @@ internal sealed class JuteWriter(int capacity = 256)
     {
         if (length > _buffer.Length - Length)
         {
-            var larger = GC.AllocateUninitializedArray<byte>(Math.Max(Length + length + 256, _buffer.Length * 2));
+            var larger = LargeArrays.Allocate(Math.Max(Length + length + 256, _buffer.Length * 2));
             Written.CopyTo(larger);
             _buffer = larger;
         }

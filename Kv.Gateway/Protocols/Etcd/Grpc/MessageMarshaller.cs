@@ -2,6 +2,7 @@ using System.Buffers;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Apply;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Grpc;
 
@@ -25,7 +26,7 @@ internal static class MessageMarshaller
             context =>
             {
                 var bytes = context.PayloadAsReadOnlySequence();
-                check?.Invoke(bytes.IsSingleSegment ? bytes.First : bytes.ToArray());
+                check?.Invoke(bytes.IsSingleSegment ? bytes.First : LargeArrays.CopyOf(bytes));
                 return (T)Parse(known, bytes);
             });
     }
@@ -44,8 +45,8 @@ internal static class MessageMarshaller
     /// <exception cref="InvalidDataException">A field has an invalid wire type.</exception>
     private static IMessage Parse(MessageParser known, in ReadOnlySequence<byte> bytes)
     {
-        var message = known.ParseFrom(bytes);
-        return message.CalculateSize() == bytes.Length || !RequestComplexity.HasBadWireType(bytes.ToArray(), message.Descriptor)
+        var message = bytes.IsSingleSegment ? known.ParseFrom(bytes) : LargeArrays.Allocate<ReadOnlySequence<byte>, IMessage>(bytes, known.ParseFrom);
+        return message.CalculateSize() == bytes.Length || !RequestComplexity.HasBadWireType(LargeArrays.CopyOf(bytes), message.Descriptor)
             ? message
             : throw new InvalidDataException("a field has a wire type that protobuf does not have");
     }
