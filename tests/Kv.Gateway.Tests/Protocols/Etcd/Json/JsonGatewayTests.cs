@@ -12,6 +12,8 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 namespace Kv.Gateway.Tests.Json;
 
 /// <summary>Tests JSON API cases that the recorded calls omit: WebSockets, and clients that send too much, too little, or do not read.</summary>
+/// <remarks>The counters of sent bytes belong to the process, so no other class may send events meanwhile.</remarks>
+[Collection(Alone.Name)]
 public sealed class JsonGatewayTests(NodeHost node) : IClassFixture<NodeHost>
 {
     private static readonly string _watch = """{"create_request":{"key":"d3M="}}""";
