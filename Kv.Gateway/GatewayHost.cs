@@ -39,7 +39,7 @@ internal static class GatewayHost
         var kestrel = CreateKestrelOptions(options);
         var memory = protocols.Context.Memory;
         var dispatcher = new Http2Dispatcher(protocols.Etcd.Server, log) { Pipeline = pipeline };
-        var connections = new ConnectionLimit(() => node().Settings.MaxConnections, log, TimeProvider.System);
+        var connections = new ConnectionLimit(() => node().Memory, memory, log, TimeProvider.System);
         listeners.ForEach(new ListenerBinder(kestrel, tls, memory, connections, Http2Server(options, memory, dispatcher)).Add);
         var sockets = CreateSocketFactory(options, open ?? Task.CompletedTask, log, libraries);
         return new GatewayServer(new KestrelServer(Options.Create(kestrel), sockets, libraries), pipeline, protocols, stopping);
@@ -77,7 +77,7 @@ internal static class GatewayHost
     /// <summary>Creates the pipeline for all HTTP requests, except the gRPC calls that the built-in HTTP/2 server dispatches itself.</summary>
     private static RequestDelegate CreatePipeline(ProtocolList protocols, List<Listener> listeners, KvServerOptions options)
     {
-        var pipeline = protocols.CreatePipeline();
+        var pipeline = Http1Uploads.Use(protocols.CreatePipeline(), maxBytes: 2L * options.MaxRequestBytes);
         if (listeners.Count > 1)
         {
             pipeline = ListenerRoleMiddleware.Route(pipeline);
@@ -122,6 +122,7 @@ internal static class GatewayHost
         {
             UnsafePreferInlineScheduling = !options.UseAspNetCoreGrpc,
             MaxReadBufferSize = MemoryBudget.OfProcess.ClientQueueBytes,
+            MaxWriteBufferSize = 8 * 1024,                     // unsent bytes are charged to a client only while its writer waits
             CreateBoundListenSocket = ListenSockets.Of(options).Bind,
         };
         var reserve = HandleReserve.OfProcess();

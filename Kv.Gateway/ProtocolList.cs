@@ -74,6 +74,7 @@ internal sealed class ProtocolList : IAsyncDisposable
     /// <param name="listen">Opens the listeners.</param>
     public async Task StartAsync(Func<Task> listen)
     {
+        Context.PublishLimits();
         foreach (var protocol in _all)
         {
             protocol.OnNodeStarted();

@@ -121,6 +121,9 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>The memory of keys at which the NOSPACE alarm is raised.</summary>
     internal KeyMemoryLimit KeyMemoryLimit => KeyMemoryLimit.Of(PublishedState.Current.Members, Status.Self, Settings.KeyMemoryBytes);
 
+    /// <inheritdoc cref="NodeSetup.Memory"/>
+    internal MemoryAccount Memory => _setup.Memory;
+
     /// <inheritdoc cref="NodeSetup.Refusals"/>
     internal Refusals Refusals => _setup.Refusals;
 
@@ -268,10 +271,10 @@ public sealed partial class KvNode : IAsyncDisposable
     }
 
     /// <summary>Opens a watch stream whose responses are passed to <paramref name="write"/>, one batch at a time.</summary>
-    public Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write) => OpenWatchAsync(write, client: null);
+    public Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write) => OpenWatchAsync(write, new ClientAccount(Memory, "in the process"));
 
     /// <summary>Opens a watch stream whose watchers count for a client, together with those of its other streams.</summary>
-    internal Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write, object? client) =>
+    internal Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write, ClientAccount client) =>
         WatchHubActor.OpenAsync(Actors.WatchHub, write, _setup.Shared.Executor, client);
 
     /// <summary>Hands leadership over to another voter, and waits until this member follows it.</summary>

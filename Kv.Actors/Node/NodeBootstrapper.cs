@@ -200,6 +200,7 @@ internal sealed class NodeBootstrapper
             Lessor = new SynchronizedLessor(clock, settings.Lessor),
             DiskWait = _wait,
             Transport = transport,
+            Memory = NodeMemory.CreateAccount(settings, member.PublishedState, refusals),
             BackupStore = _backupStore,
             HasExtensionRemoting = _systems.HasExtensionRemoting,
         };

@@ -44,7 +44,7 @@ internal sealed class WatchHubActor : HandlerActor
         ArgumentNullException.ThrowIfNull(first);
         _access = first.Auth;
         _limits = limits;
-        _keys = new WatchKeyMemory(limits.LongKeyBytes, limits.MaxWatchers);
+        _keys = new WatchKeyMemory(limits.LongKeyBytes);
         _published = published;
         _metrics = metrics;
         _executor = executor;
@@ -116,7 +116,8 @@ internal sealed class WatchHubActor : HandlerActor
     /// <param name="write">See <see cref="WatchStreamSetup.Write"/>.</param>
     /// <param name="executor">Creates the promise; null is <see cref="BackgroundExecutor.Threads"/>.</param>
     /// <param name="client">See <see cref="WatchStreamSetup.Client"/>.</param>
-    public static Task<WatchStream> OpenAsync(IActorRef hub, Func<WatchResponseBatch, Task> write, BackgroundExecutor? executor = null, object? client = null)
+    public static Task<WatchStream> OpenAsync(
+        IActorRef hub, Func<WatchResponseBatch, Task> write, BackgroundExecutor? executor = null, ClientAccount? client = null)
     {
         var opened = (executor ?? BackgroundExecutor.Threads).Promise<WatchStream>();
         hub.Tell(new Open(write, opened, client), ActorRefs.NoSender);
@@ -174,7 +175,7 @@ internal sealed class WatchHubActor : HandlerActor
     /// <param name="Write">See <see cref="WatchStreamSetup.Write"/>.</param>
     /// <param name="Opened">Completes with the opened stream.</param>
     /// <param name="Client">See <see cref="WatchStreamSetup.Client"/>.</param>
-    public sealed record Open(Func<WatchResponseBatch, Task> Write, TaskCompletionSource<WatchStream> Opened, object? Client = null);
+    public sealed record Open(Func<WatchResponseBatch, Task> Write, TaskCompletionSource<WatchStream> Opened, ClientAccount? Client = null);
 
     private sealed class ActorMailbox(IActorRef stream)
     {

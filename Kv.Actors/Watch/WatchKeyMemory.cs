@@ -1,23 +1,17 @@
-using Kv.Actors.Model;
-
 namespace Kv.Actors.Watch;
 
-/// <summary>Counts the watchers of all streams and their long keys, against the bounds of the node. Thread-safe.</summary>
+/// <summary>Counts the long keys of the watchers of all streams. Thread-safe.</summary>
 /// <remarks>
 /// A watcher lives as long as its client wants, and its key and range_end may be as long as a request, so a thousand of them could fill the memory. The first
 /// <see cref="FreeBytes"/> are not counted, so that watchers of ordinary keys are not refused because of other clients' keys.
 /// </remarks>
 /// <param name="limit">Bytes that may be held.</param>
-/// <param name="maxWatchers">The limit of watchers.</param>
-internal sealed class WatchKeyMemory(long limit, int maxWatchers = int.MaxValue)
+internal sealed class WatchKeyMemory(long limit)
 {
     /// <summary>The bytes of key and range_end together that are not counted for each watcher.</summary>
     public const int FreeBytes = 1024;
 
     private long _held;
-
-    /// <summary>The watchers of each client.</summary>
-    public ClientCounts<object> Watchers { get; } = new(new SharedLimit(maxWatchers));
 
     public long Held => Volatile.Read(ref _held);
 
@@ -37,10 +31,6 @@ internal sealed class WatchKeyMemory(long limit, int maxWatchers = int.MaxValue)
         return false;
     }
 
-    /// <summary>Releases a watcher and its bytes.</summary>
-    public void Release(object client, WatchSpec spec)
-    {
-        Watchers.Release(client);
-        Interlocked.Add(ref _held, -CostOf(spec));
-    }
+    /// <summary>Releases the bytes of a watcher.</summary>
+    public void Release(WatchSpec spec) => Interlocked.Add(ref _held, -CostOf(spec));
 }

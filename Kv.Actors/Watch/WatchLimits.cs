@@ -14,9 +14,6 @@ public sealed record WatchLimits
     /// <summary>Bytes of keys that the watchers of all streams may keep, beyond 1 KiB for each; see <see cref="WatchKeyMemory"/>.</summary>
     public long LongKeyBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Limit of the watchers of all streams.</summary>
-    internal int MaxWatchers { get; init; } = int.MaxValue;
-
     /// <summary>Largest number of revisions in one response from history.</summary>
     public int CatchUpRevisions { get; init; } = 1000;
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Streams;
 using Kv.Actors.Messaging;
+using Kv.Actors.Model;
 
 namespace Kv.Actors.Watch;
 
@@ -16,7 +17,7 @@ namespace Kv.Actors.Watch;
 /// <param name="Counts">This stream's entry in those counters, which it closes.</param>
 /// <param name="Keys">Counts the long keys of all streams.</param>
 /// <param name="Flows">Runs the flow to the client, which may outlive the actor by one write.</param>
-/// <param name="Client">Equal for the streams whose watchers count together; null if this stream counts by itself.</param>
+/// <param name="Client">Is charged for the watchers; null for no limit.</param>
 internal sealed record WatchStreamSetup(
     WatchLimits Limits,
     IActorRef Hub,
@@ -28,7 +29,7 @@ internal sealed record WatchStreamSetup(
     WatchEventCounters.Entry Counts,
     WatchKeyMemory Keys,
     IMaterializer Flows,
-    object? Client);
+    ClientAccount? Client);
 
 /// <summary>
 /// The actor of one watch stream: passes messages to <see cref="WatchStreamCore"/>, sends its commands to the hub, and answers the

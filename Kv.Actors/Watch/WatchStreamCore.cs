@@ -1,4 +1,5 @@
 using Kv.Actors.Auth;
+using Kv.Actors.Model;
 using static Kv.Actors.Watch.WatchCursors;
 
 namespace Kv.Actors.Watch;
@@ -26,15 +27,15 @@ public sealed class WatchStreamCore
     /// <summary>The reason for refusing a watcher when the memory for long keys is used up.</summary>
     public const string LongKeysReason = "rpc error: code = ResourceExhausted desc = etcdserver: too many watches of long keys";
 
-    /// <summary>The reason for refusing a watcher when the member has too many.</summary>
-    internal const string TooManyReason = "rpc error: code = ResourceExhausted desc = kvactors: too many watchers (kv.limits.max-watchers)";
+    /// <summary>The reason for refusing a watcher when the member has too many. The setting follows in parentheses.</summary>
+    internal const string TooManyReason = "rpc error: code = ResourceExhausted desc = kvactors: too many watchers";
 
     /// <summary>The reason for ending a watcher whose next event needs a lost value. Other requests get the same text.</summary>
     internal const string LostValueReason = "kvactors: the value of an old revision is damaged on this member's disk";
 
     private readonly WatchLimits _limits;
     private readonly WatchKeyMemory _keys;
-    private readonly object _client;
+    private readonly ClientAccount? _client;
     private readonly Dictionary<long, WatchCursor> _watchers = [];
     private readonly WatchResponseQueue _queue;
     private readonly UnsyncedGroups _unsynced = new();
@@ -50,10 +51,10 @@ public sealed class WatchStreamCore
 
     /// <param name="limits">Bounds.</param>
     /// <param name="keys">Counts the long keys of all streams.</param>
-    /// <param name="client">Equal for the streams whose watchers count together; null if this stream counts by itself.</param>
-    internal WatchStreamCore(WatchLimits limits, WatchKeyMemory keys, object? client = null)
+    /// <param name="client">Is charged for the watchers; null for no limit.</param>
+    internal WatchStreamCore(WatchLimits limits, WatchKeyMemory keys, ClientAccount? client = null)
     {
-        _client = client ?? new object();
+        _client = client;
         (_limits, _queue, _keys) = (limits, new WatchResponseQueue(limits), keys);
     }
 
@@ -106,15 +107,15 @@ public sealed class WatchStreamCore
             return;
         }
 
-        if (!_keys.Watchers.TryTake(_client, isExempt: _watchers.Count == 0))       // streams have their own limit
+        if (_client is not null && !_client.TryTake(CostOf(spec), isExempt: _watchers.Count == 0))    // streams have their own limit
         {
-            Refuse(TooManyReason, current);
+            Refuse($"{TooManyReason} ({_client.Limits.SettingOf(ClientResource.Watchers)})", current);
             return;
         }
 
         if (!_keys.TryHold(spec))
         {
-            _keys.Watchers.Release(_client);
+            _client?.Release(CostOf(spec));
             Refuse(LongKeysReason, current);
             return;
         }
@@ -392,7 +393,7 @@ public sealed class WatchStreamCore
     {
         foreach (var cursor in _watchers.Values)
         {
-            _keys.Release(_client, cursor.Spec);
+            Release(cursor.Spec);
         }
 
         _watchers.Clear();
@@ -401,7 +402,7 @@ public sealed class WatchStreamCore
     private void End(WatchCursor cursor)
     {
         _watchers.Remove(cursor.Id);
-        _keys.Release(_client, cursor.Spec);
+        Release(cursor.Spec);
         cursor.State = WatchState.Closed;
         if (cursor.KnownToHub)
         {
@@ -549,5 +550,13 @@ public sealed class WatchStreamCore
         {
             _queue.Add(response);
         }
+    }
+
+    private static MemoryCost CostOf(WatchSpec spec) => MemoryCost.Watcher(spec.Range.Key.Length + (spec.Range.End?.Length ?? 0));
+
+    private void Release(WatchSpec spec)
+    {
+        _client?.Release(CostOf(spec));
+        _keys.Release(spec);
     }
 }

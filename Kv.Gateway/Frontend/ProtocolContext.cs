@@ -15,6 +15,8 @@ namespace Kv.Gateway;
 /// <summary>The services that all protocols of a member share. Those that need the node are created on first use.</summary>
 internal sealed class ProtocolContext : IDisposable
 {
+    private const string TransitLimit = "response-bytes";
+
     private readonly Lazy<RequestAuthorizer> _authorizer;
     private readonly Lazy<PasswordHasher> _passwords;
     private readonly Lazy<MemberInsight> _insight;
@@ -30,7 +32,12 @@ internal sealed class ProtocolContext : IDisposable
         _insight = new(() => new MemberInsight(node()));
         FailedLogins = new FailedLogins(logs.CreateLogger<FailedLogins>(), Clock);
         Access = new HttpAccess(options.Cors, options.HostWhitelist);
-        Memory = new ResponseMemory(() => node().Settings.MaxResponseBytes) { Excess = MemoryBudget.OfProcess.ResponseExcessBytes, Evicted = LogEviction };
+        Memory = new ResponseMemory(() => node().Memory.TransitBytes)
+        {
+            FindExcess = () => node().Settings.Memory.ResponseExcessBytes,
+            Evicted = LogEviction,
+            Refused = ReportRefusal,
+        };
         Samples = options.EnableUi ? new CallSamples(client => Authorizer.FindUser(client), Clock) : null;
         if (options.Audit is { } audit)
         {
@@ -89,6 +96,9 @@ internal sealed class ProtocolContext : IDisposable
     public RequestDelegate Audited(RequestDelegate handler, AuditRules? rules = null) =>
         Audit is { } audit ? http => audit.Value.RecordAsync(http, handler, rules ?? AuditRules.Default) : handler;
 
+    /// <summary>Creates the metrics of <see cref="Memory"/>. The node must have started.</summary>
+    public void PublishLimits() => Node().Refusals.Publish(TransitLimit, () => Memory.Held, () => Memory.Limit);
+
     /// <inheritdoc/>
     public void Dispose()
     {
@@ -100,8 +110,15 @@ internal sealed class ProtocolContext : IDisposable
         _auditLog?.Dispose();
     }
 
+    private void ReportRefusal(EndPoint? client)
+    {
+        var setting = Node().Settings.Clients.ResponseBytes is null ? MemoryAccount.Setting : "kv.limits.response-bytes";
+        Node().Refusals.Report(TransitLimit, setting, $"{client}");
+    }
+
     private void LogEviction(EndPoint? client)
     {
+        Node().Refusals.Count(TransitLimit);
         if (_evictionLines.TryTake(out var unlogged))
         {
             Log.ClientEvicted($"{client}", unlogged + 1);

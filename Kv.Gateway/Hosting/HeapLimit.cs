@@ -1,4 +1,7 @@
 using System.Runtime.CompilerServices;
+using Kv.Actors.Model;
+using Kv.Gateway.Unix;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Hosting;
 
@@ -8,14 +11,20 @@ internal static class HeapLimit
 {
     private const string Setting = "GCHeapHardLimit";
 
-    /// <summary>The runtime, its compiled code, and the TLS state of all connections.</summary>
+    /// <summary>The runtime, its compiled code, and the TLS state of the first connections.</summary>
     private const long OutsideHeapBytes = 96L << 20;
+
+    /// <summary>The limit changes in steps of this part of the heap, because each change pauses the process.</summary>
+    private const int Steps = 64;
+
+    private static bool _isFixed = true;
 
     /// <summary>Applies the limit, unless the operator has set one. Call it before anything reads the memory budget.</summary>
     public static void Apply(IReadOnlyDictionary<string, string> environment)
     {
         var isSet = environment.Keys.Any(static name => name.Contains(Setting, StringComparison.Ordinal));
-        if (isSet || !RuntimeFeature.IsDynamicCodeSupported || !Environment.Is64BitProcess)
+        _isFixed = isSet || !Environment.Is64BitProcess;
+        if (_isFixed || !RuntimeFeature.IsDynamicCodeSupported)
         {
             return;
         }
@@ -25,8 +34,56 @@ internal static class HeapLimit
         var wanted = Math.Max(container - OutsideHeapBytes, container / 2);
         if (wanted < current)
         {
-            AppContext.SetData(Setting, (ulong)wanted);
+            TrySet(wanted);
+        }
+    }
+
+    /// <summary>Keeps the heap smaller while an account's connections need more memory than there is outside it.</summary>
+    public static void Follow(MemoryAccount account, long heapBytes)
+    {
+        if (_isFixed)
+        {
+            return;
+        }
+
+        var gate = new Lock();
+        var step = heapBytes / Steps;
+        var taken = 0L;
+        account.NativeBytesChanged = () =>
+        {
+            using var locked = gate.EnterScope();
+            var needed = Math.Min((account.BorrowedHeapBytes + step - 1) / step, Steps / 4 * 3);
+            if (needed <= taken && needed >= taken - 1)        // one step is kept, so that the limit does not change with each connection
+            {
+                return;
+            }
+
+            if (needed < taken)
+            {
+                Libc.TrimMalloc();
+            }
+
+            taken = needed;
+            if (!TrySet(heapBytes - (taken * step)))
+            {
+                LargeArrays.ReleaseFreeRegions();
+                TrySet(heapBytes - (taken * step));
+            }
+        };
+    }
+
+    /// <summary>Sets the limit; false if the heap is larger.</summary>
+    private static bool TrySet(long bytes)
+    {
+        try
+        {
+            AppContext.SetData(Setting, (ulong)bytes);
             GC.RefreshMemoryLimit();
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            return false;
         }
     }
 }

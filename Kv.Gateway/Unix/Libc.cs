@@ -22,6 +22,15 @@ internal static partial class Libc
     private const int CloseOnExec = 1;                         // FD_CLOEXEC
     private const nint DefaultAction = 0, IgnoreAction = 1;    // SIG_DFL, SIG_IGN
 
+    /// <summary>Makes glibc return the freed memory between its allocations to the system. Other C libraries do that by themselves.</summary>
+    public static unsafe void TrimMalloc()
+    {
+        if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))
+        {
+            _ = ((delegate* unmanaged<nuint, int>)trim)(0);
+        }
+    }
+
     /// <summary>Restores a signal's default action, even if the process was started with the signal ignored.</summary>
     public static void Default(int signal) => _ = SetAction(signal, DefaultAction);
 

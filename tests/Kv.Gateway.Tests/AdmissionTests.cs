@@ -265,7 +265,7 @@ public sealed class AdmissionTests
         await using var host = await StartAsync();
         var limit = host.Node.Settings.MaxWaitingProposals;
         var occupants = Enumerable.Range(0, limit).Select(_ => Occupy(host, bytes: 1)).ToList();
-        var writes = Enumerable.Range(0, 4 * limit)
+        var writes = Enumerable.Range(0, limit)
             .Select(_ => host.Node.ProposeAsync<PutResponse>(new InternalRaftRequest { Put = new PutRequest { Key = B("k") } }))
             .ToList();
 

@@ -1,6 +1,8 @@
+using System.Runtime.CompilerServices;
+
 namespace Kv.Actors.Model;
 
-/// <summary>Divides the memory of a process into the default limits of a member. docs/operating/memory.md has the table.</summary>
+/// <summary>The sizes that follow from a member's memory: of its caches and queues, and of its <see cref="MemoryAccount"/>.</summary>
 /// <remarks>
 /// Keys need twice their share for a while: deleting them adds a tombstone to each, and a leader's snapshot is loaded beside the old state.
 /// </remarks>
@@ -10,7 +12,10 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     private const long KiB = 1 << 10, MiB = 1 << 20;
 
     /// <summary>.NET allows the heap three quarters of a container's limit, or else the machine's memory.</summary>
-    public static MemoryBudget OfProcess { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+    public static MemoryBudget OfProcess { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)
+    {
+        ProgramBytes = (RuntimeFeature.IsDynamicCodeSupported ? 84 : 40) * MiB,
+    };
 
     /// <summary>Whether large arrays must be neither pinned nor pooled. Both save time, but keep memory that the collector could otherwise compact.</summary>
     public bool IsSmall => HeapBytes < 1024 * MiB;
@@ -29,13 +34,14 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>Log entries that wait for an upload, or for the end of a snapshot transfer.</summary>
     public long BacklogBytes => Part(12, most: 256 * MiB);
 
+    /// <summary>One response that is built whole, as those of Consul's catalog are.</summary>
     public long ResponseBytes => HeapBytes / 8;
 
     /// <summary>The excess over the limit of responses, which arises because every connection may hold a little.</summary>
     public long ResponseExcessBytes => HeapBytes / 16;
 
     /// <summary>This member's proposals that are not applied yet. The log's buffers and a checkpoint each copy those of all members.</summary>
-    public long WaitingWriteBytes => HeapBytes / 32;
+    public long WaitingWriteBytes => HeapBytes / 96;
 
     /// <summary>A transaction's response for an extension or another caller in the process, which gets it as one object.</summary>
     public long InProcessResponseBytes => HeapBytes / 4;
@@ -47,14 +53,26 @@ internal readonly record struct MemoryBudget(long HeapBytes)
 
     public long TreeWatchBytes => Part(32, most: 256 * MiB);
 
-    /// <summary>TLS takes its memory outside the heap, where the program itself needs as much as 256 connections.</summary>
-    public int Connections => Math.Max(64, OnePer(256 * KiB) - 256);
+    /// <summary>The part of the heap that the <see cref="MemoryAccount"/> shares. The rest is for its reserves and for the garbage collector.</summary>
+    public long SharedBytes => HeapBytes / 4 * 3;
 
-    public int Streams => OnePer(192 * KiB);
+    /// <summary>The reserve of each <see cref="ClientResource"/>.</summary>
+    public long ReserveBytes => HeapBytes / 128;
 
-    public int Watchers => OnePer(12 * KiB);
+    public long TransitReserveBytes => HeapBytes / 16;
 
-    public int Leases => OnePer(8 * KiB);
+    /// <summary>The memory of connections, streams and watchers beside a full store.</summary>
+    public long LeastClientBytes => HeapBytes / 5;
+
+    /// <summary>The memory that the program and the runtime take outside the heap.</summary>
+    public long ProgramBytes { get; init; } = 40 * MiB;
+
+    /// <summary>The room for connections outside the heap.</summary>
+    public long NativeBytes => Math.Max(HeapBytes / 16, (HeapBytes / 3) - ProgramBytes);
+
+    public int MetricsConnections => OnePer(2 * MiB) - 32;
+
+    public int Leases => OnePer(2 * KiB);
 
     public int WaitingWrites => Math.Min(OnePer(32 * KiB), 100_000);
 

@@ -23,9 +23,6 @@ namespace Kv.Actors.Admission;
 /// </remarks>
 internal sealed partial class RequestGate
 {
-    /// <summary>The bound of the queue of writes, as a multiple of the automatic limit of proposals.</summary>
-    private const int QueuedPerProposal = 4;
-
     private readonly NodeSetup _setup;
     private readonly PublishedState _published;
     private readonly LinearizableReader _reads;
@@ -58,7 +55,8 @@ internal sealed partial class RequestGate
 
     private long UnappliedEntries => Math.Max(0, (long)_setup.Member.Status.CommitIndex - (long)_setup.Member.Status.AppliedIndex);
 
-    private int MaxQueued => _setup.Settings.QueuesProposals ? QueuedPerProposal * _setup.Settings.MaxWaitingProposals : _setup.Settings.MaxWaitingProposals;
+    /// <summary>The transports charge only larger requests, so this number bounds the memory of the small ones.</summary>
+    private int MaxQueued => _setup.Settings.MaxWaitingProposals;
 
     /// <summary>Whether requests take turns in a state. If not, a protocol need not compute the requester and the demand of a read.</summary>
     public static bool HasTurns(StoreRoot root) => !root.Tenants.IsEmpty;

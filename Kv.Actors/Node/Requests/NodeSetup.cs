@@ -42,6 +42,9 @@ internal sealed record NodeSetup(KvSettings Settings, MemberState Member, Shared
     /// <summary>The metrics and log lines of all limits.</summary>
     public required Refusals Refusals { get; init; }
 
+    /// <summary>Shares the memory between the store and the clients.</summary>
+    public required MemoryAccount Memory { get; init; }
+
     /// <summary>Tokens of users who logged in.</summary>
     public required SimpleTokens Tokens { get; init; }
 

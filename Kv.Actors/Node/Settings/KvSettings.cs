@@ -160,11 +160,7 @@ public sealed record KvSettings
     /// <summary>The states that this member has the memory for.</summary>
     internal KeyCapacity KeyCapacity => KeyCapacity.Of(Memory, KeyMemoryBytes);
 
-    /// <summary>Limit of the clients' connections, over all protocols.</summary>
-    internal int MaxConnections { get; init; } = int.MaxValue;
-
-    /// <summary>Limit of the open streaming calls and of the calls that wait for a lock.</summary>
-    internal int MaxStreams { get; init; } = int.MaxValue;
+    internal ClientLimits Clients { get; init; } = new();
 
     /// <summary>The number of leases at which this member proposes no more.</summary>
     internal int MaxLeases { get; init; } = int.MaxValue;
@@ -290,6 +286,17 @@ public sealed record KvSettings
         }
     }
 
+    private static ClientLimits ReadClientLimits(Config config, MemoryBudget memory)
+    {
+        var connections = CountUnlessAuto(config, "kv.limits.max-connections");
+        var responseBytes = BytesOrAuto(config, "kv.limits.response-bytes", 0, auto: 0);
+        return new ClientLimits(connections, CountUnlessAuto(config, "kv.limits.max-streams"), CountUnlessAuto(config, "kv.limits.max-watchers"))
+        {
+            ResponseBytes = responseBytes > 0 ? responseBytes : null,
+            MetricsConnections = Math.Max(32, (connections / 8) ?? memory.MetricsConnections),
+        };
+    }
+
     private static KvSettings ReadChecked(Config config, MemoryBudget memory)
     {
         var name = config.GetString("kv.name");
@@ -298,6 +305,7 @@ public sealed record KvSettings
         var walDir = config.GetString("kv.wal-dir");
         var quota = Number(config, "kv.store.quota-bytes");
         var mode = OneOf(config, "kv.compaction.auto-mode", "periodic", "revision");
+        var clients = ReadClientLimits(config, memory);
         CheckTimes(config);
         var advertised = Strings(config, "kv.peer.advertise-urls");
         var initial = InitialCluster.Parse(Strings(config, "kv.cluster.initial-members"));
@@ -350,10 +358,9 @@ public sealed record KvSettings
                 ScrubInterval = Positive(config, "kv.store.scrub-interval"),
             },
             MaxRequestBytes = AtLeast(config, "kv.limits.max-request-bytes", 1, 1 << 30),
-            MaxResponseBytes = Bytes(config, "kv.limits.response-bytes", 0) is > 0 and var bytes ? bytes : memory.ResponseBytes,
+            MaxResponseBytes = clients.ResponseBytes ?? memory.ResponseBytes,
             KeyMemoryBytes = BytesOrAuto(config, "kv.store.key-memory-bytes", 1, memory.KeyBytes),
-            MaxConnections = CountOrAuto(config, "kv.limits.max-connections", memory.Connections),
-            MaxStreams = CountOrAuto(config, "kv.limits.max-streams", memory.Streams),
+            Clients = clients,
             MaxLeases = CountOrAuto(config, "kv.limits.max-leases", memory.Leases),
             MaxTxnOps = AtLeast(config, "kv.limits.max-txn-ops", 1),
             CompactionBatch = AtLeast(config, "kv.compaction.batch-limit", 1),
@@ -437,7 +444,6 @@ public sealed record KvSettings
                 QueueResponses = AtLeast(config, "kv.watch.queue-responses", 1),
                 QueueBytes = BytesOrAuto(config, "kv.watch.queue-bytes", 1024, memory.ClientQueueBytes),
                 LongKeyBytes = BytesOrAuto(config, "kv.watch.long-key-bytes", 0, memory.LongWatchKeyBytes),
-                MaxWatchers = CountOrAuto(config, "kv.limits.max-watchers", memory.Watchers),
                 CatchUpRevisions = AtLeast(config, "kv.watch.catch-up-revisions", 1),
                 CatchUpScan = AtLeast(config, "kv.watch.catch-up-scan", 1),
                 ProgressNotifyInterval = Positive(config, "kv.watch.progress-notify-interval"),

@@ -57,6 +57,9 @@ public static class SettingReader
     /// <summary>Reads a number from 1, or <c>auto</c>.</summary>
     internal static int CountOrAuto(Config config, string key, int auto) => IsAuto(config, key) ? auto : AtLeast(config, key, 1);
 
+    /// <summary>Reads a number from 1; null for <c>auto</c>.</summary>
+    internal static int? CountUnlessAuto(Config config, string key) => IsAuto(config, key) ? null : AtLeast(config, key, 1);
+
     /// <summary>Reads a size in bytes that is no smaller than that of another key.</summary>
     public static long AtLeast(Config config, string key, string leastKey)
     {

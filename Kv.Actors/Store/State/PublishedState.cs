@@ -19,6 +19,9 @@ public sealed class PublishedState(StoreRoot first, BackgroundExecutor? executor
     /// <summary>The newest root.</summary>
     public StoreRoot Current => _current;
 
+    /// <summary>Called with each new root, on the store's thread.</summary>
+    internal Action<StoreRoot>? OnPublished { get; set; }
+
     /// <summary>Completes when a root with tenants is published.</summary>
     internal Task HasTenants => _hasTenants.Task;
 
@@ -60,6 +63,7 @@ public sealed class PublishedState(StoreRoot first, BackgroundExecutor? executor
     public void Publish(StoreRoot root)
     {
         _current = root;
+        OnPublished?.Invoke(root);
         if (!root.Tenants.IsEmpty && !HasTenants.IsCompleted)
         {
             _hasTenants.TrySetResult();

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Kv.Actors.Apply;
-using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Gateway.AspNetCore;
 using Kv.Gateway.Auth;
@@ -40,13 +39,12 @@ internal sealed partial class EtcdProtocol : IProtocol
             (Samples, Watches) = (context.Samples, new OpenWatches());
         }
 
-        var streams = new Lazy<ClientCounts<string>>(() => new(new SharedLimit(Node.Settings.MaxStreams)));
         var bindings = Bindings().ToDictionary(
             static service => service.Key,
             service => (Action<ServiceBinderBase>)(binder =>
             {
                 var audited = context.Audit?.Value.Over(binder) ?? binder;
-                service.Value(new StreamLimitBinder(audited, streams.Value));
+                service.Value(new StreamLimitBinder(audited, Node.Memory));
             }),
             StringComparer.Ordinal);
         Server = new GrpcServer(bindings, new GrpcServerSetup(

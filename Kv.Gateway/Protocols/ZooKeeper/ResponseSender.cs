@@ -13,8 +13,10 @@ internal sealed class ResponseSender(ConnectionContext transport, ResponseMemory
     /// <summary>A large reply is written in parts, so that Kestrel does not hold a second copy of it.</summary>
     private const int PartBytes = 64 * 1024;
 
-    private readonly ClientMemory _own = new(memory, TimeProvider.System, transport);
+    private readonly ClientMemory _own = ClientMemory.Of(transport, memory, TimeProvider.System);
     private volatile bool _isAborted;
+
+    public FrameMemory Frames { get; } = new(ClientMemory.Of(transport, memory, TimeProvider.System), TimeProvider.System);
 
     /// <inheritdoc/>
     public IPEndPoint? Remote { get; } = transport.RemoteEndPoint is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped
@@ -35,7 +37,7 @@ internal sealed class ResponseSender(ConnectionContext transport, ResponseMemory
     public static bool IsDisconnect(Exception failure) => failure is IOException or OperationCanceledException or ObjectDisposedException;
 
     /// <inheritdoc/>
-    public void Hold(long bytes) => _own.Hold(bytes);
+    public void Hold(long bytes) => Frames.Hold(bytes);
 
     /// <inheritdoc/>
     public async ValueTask SendAsync(ReadOnlyMemory<byte> frames)

@@ -5,7 +5,9 @@ using System.Net;
 using System.Text;
 using Kv.Actors.Adapters.ZooKeeper;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
+using Kv.Gateway.Http2;
 using Kv.Gateway.ZooKeeper.Words;
+using Kv.Persistence.GarbageCollection;
 using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Gateway.ZooKeeper;
@@ -32,7 +34,7 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
             }
             else if (await ReadFirstAsync(transport.Transport, socket).ConfigureAwait(false) is { } connect)
             {
-                await RunAsync(adapter.Accept(socket), connect, transport.Transport.Input).ConfigureAwait(false);
+                await RunAsync(adapter.Accept(socket), connect, transport.Transport.Input, socket.Frames).ConfigureAwait(false);
             }
         }
         catch (Exception failure) when (ResponseSender.IsDisconnect(failure))
@@ -105,12 +107,12 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
         }
     }
 
-    private async Task RunAsync(ClientConnection connection, byte[] connect, PipeReader input)
+    private async Task RunAsync(ClientConnection connection, byte[] connect, PipeReader input, FrameMemory memory)
     {
         using var stop = context.Stopping.UnsafeRegister(static connection => ((ClientConnection)connection!).Close(), connection);
         connection.Receive(connect);
         var running = connection.RunAsync();
-        var reading = ReadFramesAsync(connection, input);
+        var reading = ReadFramesAsync(connection, input, memory);
         try
         {
             await running.ConfigureAwait(false);
@@ -126,7 +128,7 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
         }
     }
 
-    private async Task ReadFramesAsync(ClientConnection connection, PipeReader input)
+    private async Task ReadFramesAsync(ClientConnection connection, PipeReader input, FrameMemory memory)
     {
         var incomplete = 0L;                                   // the bytes of a frame whose end has not arrived
         try
@@ -137,14 +139,16 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
                 var rest = read.Buffer;
                 var hasFrames = TakeFrames(connection, ref rest);
                 var length = rest.Length;
+                var nextBytes = length >= sizeof(int) ? LengthAt(rest) : 0;
 
                 // Complete frames stay when the queue is full. It may have room again by now, so the buffer decides whether to wait for new bytes.
-                var isBacklogged = length >= sizeof(int) && (connection.IsBacklogged || length - sizeof(int) >= LengthAt(rest));
+                var isBacklogged = length >= sizeof(int) && (connection.IsBacklogged || length - sizeof(int) >= nextBytes);
                 input.AdvanceTo(rest.Start, isBacklogged ? rest.Start : rest.End);
                 connection.Socket.Hold(length - incomplete);
                 incomplete = length;
                 if (hasFrames)
                 {
+                    memory.EndReceive();
                     connection.Process();
                 }
 
@@ -152,11 +156,11 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
                 {
                     await connection.WaitForRoomAsync().ConfigureAwait(false);
                 }
-                else if (read.IsCompleted || read.IsCanceled)
+                else if (read.IsCompleted || read.IsCanceled || connection.IsClosed)
                 {
                     break;
                 }
-                else if (incomplete > ClientConnection.ShareBytes && connection.Socket.IsMemoryShort)
+                else if (nextBytes > Upload.FirstBytes && !await memory.BeginReceiveAsync(nextBytes).ConfigureAwait(false))
                 {
                     connection.Drop("there is no memory for a large request (kv.limits.response-bytes)");
                 }
@@ -169,6 +173,7 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
         finally
         {
             connection.Socket.Hold(-incomplete);
+            memory.EndReceive();
             connection.EndInput();
         }
     }
@@ -187,7 +192,7 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
             else if (buffer.Length - sizeof(int) >= length)
             {
                 var frame = buffer.Slice(sizeof(int), length);
-                connection.Receive(frame.ToArray());
+                connection.Receive(LargeArrays.CopyOf(frame));
                 (buffer, hasFrames) = (buffer.Slice(frame.End), true);
                 continue;
             }

@@ -1,8 +1,10 @@
 using System.Diagnostics;
+using Google.Protobuf;
 using Grpc.AspNetCore.Server;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -50,13 +52,28 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
                 var features = context.GetHttpContext().Features;
                 features.GetRequiredFeature<CallTimes>().Requested = Stopwatch.GetTimestamp();
                 var sender = features.GetRequiredFeature<MessageSender>();
-                if (sender.Memory.IsBehind && !await sender.Memory.WaitAsync(context.CancellationToken).ConfigureAwait(false))
-                {
-                    throw new RpcException(served.Behind);
-                }
+                var memory = sender.Memory;
 
-                var response = await handler!(request, context.With(features)).ConfigureAwait(false);
-                return new Outgoing<TResponse>(response, sender);
+                // The package has already received the request, so a large one cannot wait for its memory.
+                var bytes = (request as IMessage)?.CalculateSize() ?? 0;
+                var fits = bytes <= ResponseMemory.StreamBytes || memory.HasRoomFor(bytes);
+                var heldBytes = fits && bytes > ResponseMemory.StreamBytes ? bytes : 0;
+                memory.HoldRunning(heldBytes);
+                try
+                {
+                    if (!fits || (memory.IsBehind && !await memory.WaitAsync(context.CancellationToken).ConfigureAwait(false)))
+                    {
+                        memory.ReportRefusal();
+                        throw new RpcException(served.Behind);
+                    }
+
+                    var response = await handler!(request, context.With(features)).ConfigureAwait(false);
+                    return new Outgoing<TResponse>(response, sender);
+                }
+                finally
+                {
+                    memory.HoldRunning(-heldBytes);
+                }
             });
         }
 

@@ -1,6 +1,8 @@
 using Grpc.Core;
+using Kv.Actors.Model;
 using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Tls;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Grpc;
@@ -28,6 +30,32 @@ internal static class CallContextExtensions
     /// <summary>Returns the features of the client's connection; null if they are not known.</summary>
     public static IFeatureCollection? Features(this ServerCallContext context) =>
         context is GrpcCall call ? call.Features : context.UserState.TryGetValue(_connection, out var features) ? (IFeatureCollection)features : null;
+
+    /// <summary>Returns the account of the call's connection. On an application's own listener, the connection's first call creates it.</summary>
+    public static ClientAccount AccountIn(this ServerCallContext context, MemoryAccount memory)
+    {
+        var features = context.Features();
+        if (features?.Get<ClientAccount>() is { } own)
+        {
+            return own;
+        }
+
+        if (features?.Get<IConnectionItemsFeature>() is not { } connection)
+        {
+            return new ClientAccount(memory, context.Peer);
+        }
+
+        var lifetime = features.Get<IConnectionLifetimeFeature>();
+        var created = new ClientAccount(memory, context.Peer)
+        {
+            Disconnect = lifetime is null ? null : () => ThreadPool.UnsafeQueueUserWorkItem(static evicted => evicted.Abort(), lifetime, preferLocal: false),
+        };
+        lock (connection)
+        {
+            connection.Items.TryAdd(memory, created);
+            return (ClientAccount)connection.Items[memory]!;
+        }
+    }
 
     /// <summary>Returns the client's machine, such as <c>ipv4:10.0.0.1</c>.</summary>
     public static string PeerWithoutPort(this ServerCallContext context)

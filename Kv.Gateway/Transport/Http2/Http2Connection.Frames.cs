@@ -198,6 +198,7 @@ internal sealed partial class Http2Connection
         }
         else if ((head.HeldBytes > 0 || Output.Requests >= MaxRequestsBehind) && !Memory.HasRoomFor(head.HeldBytes))
         {
+            Memory.ReportRefusal();
             Output.SendReset(id, Http2Error.EnhanceYourCalm);  // RESOURCE_EXHAUSTED to gRPC clients
         }
         else

@@ -26,6 +26,9 @@ internal sealed partial class Http2Connection
     /// <summary>Timeout for sending a connection's last frames.</summary>
     private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>Time between two checks of <see cref="ClientMemory.IsBusy"/>.</summary>
+    private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(10);
+
     private readonly ConnectionContext _connection;
     private readonly IHttp2Application _application;
     private readonly Http2ConnectionLimits _limits;
@@ -35,7 +38,7 @@ internal sealed partial class Http2Connection
     private readonly PingLimit _pings;
     private readonly KeepAlive _keepAlive;
     private readonly HeaderBlockReader _block;
-    private ReceiveWindow _receiveWindow = new(Http2ConnectionLimits.ConnectionWindow);
+    private ReceiveWindow _receiveWindow = new(Http2ConnectionLimits.ConnectionWindow, Http2ConnectionLimits.ConnectionWindow);
     private bool _hasSettings;
     private int _lastStream;
     private int _begun;                                        // number of requests so far
@@ -47,8 +50,7 @@ internal sealed partial class Http2Connection
     {
         (_connection, _application, _limits, _clock) = (connection, application, limits, clock);
         _input = connection.Transport.Input;
-        Memory = new ClientMemory(limits.Memory, clock, connection);
-        connection.Features.Set(Memory);
+        Memory = ClientMemory.Of(connection, limits.Memory, clock);
         Output = new Http2Output(connection.Transport.Output, Memory, limits.TryQueueHere);
         _block = new HeaderBlockReader(Memory, application.KnownFields);
         _pings = new PingLimit(limits.PingMinTime);
@@ -124,6 +126,12 @@ internal sealed partial class Http2Connection
     public void Consume(Http2Stream stream, int bytes)
     {
         Consume(bytes);
+        Replenish(stream, bytes);
+    }
+
+    /// <summary>Returns bytes to a stream's window only.</summary>
+    public void Replenish(Http2Stream stream, int bytes)
+    {
         if (!stream.IsInputOver && !stream.IsOutputOver && stream.ReceiveWindow.Consume(bytes) is > 0 and var more)
         {
             Output.SendWindowUpdate(stream.Id, more);
@@ -131,7 +139,7 @@ internal sealed partial class Http2Connection
     }
 
     /// <summary>Returns bytes to the connection's window only, as for data of a closed stream.</summary>
-    private void Consume(int bytes)
+    public void Consume(int bytes)
     {
         if (_receiveWindow.Consume(bytes) is > 0 and var more)
         {
@@ -155,14 +163,13 @@ internal sealed partial class Http2Connection
 
             while (isPrefaceRead && _state != ConnectionState.Over)
             {
-                ProcessFrames(ref buffer);
-                if (!IsBackedUp)
+                if (ProcessFrames(ref buffer))
                 {
                     break;
                 }
 
                 Output.Flush();
-                await Output.SentAsync().ConfigureAwait(false);       // the client reads slowly: its other requests wait
+                await PauseAsync().ConfigureAwait(false);
             }
 
             _input.AdvanceTo(buffer.Start, buffer.End);
@@ -174,14 +181,24 @@ internal sealed partial class Http2Connection
         }
     }
 
-    private void ProcessFrames(ref ReadOnlySequence<byte> buffer)
+    /// <summary>Waits for a client that reads slowly, or for the end of some of its requests. Its further requests stay in the socket.</summary>
+    private Task PauseAsync() => IsBackedUp ? Output.SentAsync() : Task.Delay(BusyPause, _clock, _connection.ConnectionClosed);
+
+    /// <returns>False if reading must pause, and complete frames may be left.</returns>
+    private bool ProcessFrames(ref ReadOnlySequence<byte> buffer)
     {
         Output.ReadingThread = Environment.CurrentManagedThreadId;
         try
         {
-            while (_state != ConnectionState.Over && !IsBackedUp && TryProcessFrame(ref buffer))
+            while (!IsBackedUp && !Memory.IsBusy)
             {
+                if (_state == ConnectionState.Over || !TryProcessFrame(ref buffer))
+                {
+                    return true;
+                }
             }
+
+            return false;
         }
         finally
         {
@@ -240,8 +257,7 @@ internal sealed partial class Http2Connection
     {
         Output.Send(frames =>
         {
-            (Http2Setting, uint)[] settings =
-                [(Http2Setting.InitialWindowSize, Http2ConnectionLimits.StreamWindow), (Http2Setting.MaxHeaderListSize, RequestHead.MaxListBytes)];
+            (Http2Setting, uint)[] settings = [(Http2Setting.MaxHeaderListSize, RequestHead.MaxListBytes)];
             frames.WriteSettings(_limits.MaxStreams == uint.MaxValue ? settings : [.. settings, (Http2Setting.MaxConcurrentStreams, _limits.MaxStreams)]);
             frames.WriteWindowUpdate(0, Http2ConnectionLimits.ConnectionWindow - Http2ConnectionLimits.DefaultWindow);
         });

@@ -35,8 +35,8 @@ internal abstract class Http2Stream(Http2Connection connection, int id)
     /// <summary>Completed when <see cref="Waiting"/> is short again.</summary>
     public TaskCompletionSource? Drained { get; set; }
 
-    /// <summary>The flow-control window for request data.</summary>
-    public ReceiveWindow ReceiveWindow = new(Http2ConnectionLimits.StreamWindow);
+    /// <summary>The flow-control window for request data. It begins small, so that a request that waits takes little memory.</summary>
+    public ReceiveWindow ReceiveWindow = new(Http2ConnectionLimits.StreamWindow, Http2ConnectionLimits.DefaultWindow);
 
     protected Http2Connection Connection => connection;
 

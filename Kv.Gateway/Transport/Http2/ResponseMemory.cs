@@ -26,6 +26,13 @@ internal sealed class ResponseMemory(Func<long> limit)
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
     private long _held;
+    private UploadQueue? _uploads;
+
+    /// <summary>The present limit in bytes.</summary>
+    public long Limit => limit();
+
+    /// <summary>The large requests of all connections.</summary>
+    public UploadQueue Uploads => _uploads ?? LazyInitializer.EnsureInitialized(ref _uploads, () => new UploadQueue(this));
 
     /// <summary>Bytes that are held.</summary>
     public long Held => Volatile.Read(ref _held);
@@ -34,10 +41,16 @@ internal sealed class ResponseMemory(Func<long> limit)
     public bool IsFull => Held >= limit();
 
     /// <summary>The bytes above the limit at which a connection that takes more is closed. From half of it on, stalls are tolerated only briefly.</summary>
-    public long Excess { get; init; } = long.MaxValue;
+    public long Excess => FindExcess();
+
+    /// <summary>Returns <see cref="Excess"/>.</summary>
+    public Func<long> FindExcess { get; init; } = static () => long.MaxValue;
 
     /// <summary>Called with the address of each client that is disconnected at <see cref="Excess"/>.</summary>
     public Action<EndPoint?>? Evicted { get; init; }
+
+    /// <summary>Called with the address of each client whose request is refused for lack of memory.</summary>
+    public Action<EndPoint?>? Refused { get; init; }
 
     /// <summary>The bytes held above the limit; negative below it.</summary>
     public long AboveLimit => Held - limit();

@@ -1,43 +1,78 @@
 using System.Net;
 using Kv.Actors.Model;
+using Kv.Gateway.Http2;
 using Kv.Gateway.Logging;
 using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Gateway.Kestrel;
 
-/// <summary>Closes the connections for which the member has no memory, before their TLS handshake. Their clients then try another member.</summary>
-/// <param name="limit">Returns the limit. It is called at the first connection, when the node has started.</param>
-internal sealed class ConnectionLimit(Func<int> limit, ILogger log, TimeProvider clock)
+/// <summary>Charges connections to the memory account, and closes those that it refuses before their TLS handshake.</summary>
+/// <param name="account">Returns the account. It is called at the first connection, when the node has started.</param>
+internal sealed class ConnectionLimit(Func<MemoryAccount> account, ResponseMemory responses, ILogger log, TimeProvider clock)
 {
-    /// <summary>The metrics URLs have their own limit, so that probes pass while clients are refused.</summary>
-    private const int MetricsPart = 8, LeastForMetrics = 32;
-
-    private readonly Lazy<ClientCounts<IPAddress>> _clients = new(() => new(new SharedLimit(limit())));
-    private readonly Lazy<ClientCounts<IPAddress>> _monitors = new(() => new(new SharedLimit(Math.Max(LeastForMetrics, limit() / MetricsPart))));
+    private readonly Lazy<ClientCounts<IPAddress>> _monitors = new(() => new(new SharedLimit(account().Limits.MetricsConnections)));
     private readonly LogRateLimiter _lines = new(clock, burst: 1, TimeSpan.FromMinutes(1));
 
     /// <summary>The connection middleware.</summary>
-    public ConnectionDelegate Use(ConnectionDelegate next, ListenerRole role) => async connection =>
+    public ConnectionDelegate Use(ConnectionDelegate next, ListenerRole role, bool isTls)
     {
-        var counts = role == ListenerRole.Metrics ? _monitors.Value : _clients.Value;
-        var address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
-        if (!counts.TryTake(address))
-        {
-            if (_lines.TryTake(out var unlogged))
-            {
-                log.TooManyConnections($"{connection.RemoteEndPoint}", counts.Limit, unlogged + 1);
-            }
+        var cost = isTls ? MemoryCost.TlsConnection : MemoryCost.Connection;
+        return role == ListenerRole.Metrics ? connection => ServeMonitorAsync(next, connection) : connection => ServeClientAsync(next, connection, cost);
+    }
 
+    private static IPAddress AddressOf(ConnectionContext connection) => (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
+
+    private async Task ServeClientAsync(ConnectionDelegate next, ConnectionContext connection, MemoryCost cost)
+    {
+        var client = new ClientAccount(account(), $"{connection.RemoteEndPoint}")
+        {
+            Address = AddressOf(connection).ToString(),
+            Disconnect = () => ThreadPool.UnsafeQueueUserWorkItem(static evicted => evicted.Abort(), connection, preferLocal: false),
+        };
+        if (!client.TryTake(cost))
+        {
+            LogRefusal(connection, account().SizeOf(ClientResource.Connections));
             return;
         }
 
         try
         {
+            connection.Features.Set(client);
+            using var buffers = SocketBuffers.Track(connection, ClientMemory.Of(connection, responses, clock), account());
             await next(connection).ConfigureAwait(false);
         }
         finally
         {
-            counts.Release(address);
+            client.Release(cost);
         }
-    };
+    }
+
+    /// <summary>The metrics URLs have their own limit, so that probes pass while clients are refused.</summary>
+    private async Task ServeMonitorAsync(ConnectionDelegate next, ConnectionContext connection)
+    {
+        var address = AddressOf(connection);
+        if (!_monitors.Value.TryTake(address))
+        {
+            LogRefusal(connection, _monitors.Value.Limit);
+            return;
+        }
+
+        try
+        {
+            using var buffers = SocketBuffers.Track(connection, ClientMemory.Of(connection, responses, clock), account());
+            await next(connection).ConfigureAwait(false);
+        }
+        finally
+        {
+            _monitors.Value.Release(address);
+        }
+    }
+
+    private void LogRefusal(ConnectionContext connection, long limit)
+    {
+        if (_lines.TryTake(out var unlogged))
+        {
+            log.TooManyConnections($"{connection.RemoteEndPoint}", limit, unlogged + 1);
+        }
+    }
 }

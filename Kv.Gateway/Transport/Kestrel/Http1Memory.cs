@@ -13,8 +13,7 @@ internal static class Http1Memory
     /// <param name="clock">Measures how long a client has stalled.</param>
     public static ConnectionDelegate Use(ConnectionDelegate next, ResponseMemory all, TimeProvider clock) => connection =>
     {
-        var memory = new ClientMemory(all, clock, connection);
-        connection.Features.Set(memory);
+        var memory = ClientMemory.Of(connection, all, clock);
         connection.Features.Get<IConnectionHeartbeatFeature>()?.OnHeartbeat(
             state =>
             {

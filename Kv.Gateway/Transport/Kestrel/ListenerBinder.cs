@@ -49,7 +49,7 @@ internal sealed class ListenerBinder(
     {
         var (role, isTls, clock) = (listener.Role, urls.Any(static url => url.IsTls), TimeProvider.System);
         listen.Protocols = HttpProtocols.Http1AndHttp2;        // ProtocolSniffer chooses
-        listen.Use(next => connections.Use(next, role));
+        listen.Use(next => connections.Use(next, role, isTls));
         if (role != ListenerRole.All)
         {
             listen.Use(next => ListenerRoleMiddleware.Tag(next, listener));

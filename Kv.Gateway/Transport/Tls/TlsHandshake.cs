@@ -154,7 +154,9 @@ internal sealed class TlsHandshake(
     {
         private const int BufferBytes = 16 * 1024;
 
-        public PipeReader Input { get; } = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true));
+        /// <summary>With reads of zero bytes, an idle connection holds no buffer.</summary>
+        public PipeReader Input { get; } =
+            PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true, useZeroByteReads: true));
 
         public PipeWriter Output { get; } = PipeWriter.Create(stream, new StreamPipeWriterOptions(leaveOpen: true));
     }

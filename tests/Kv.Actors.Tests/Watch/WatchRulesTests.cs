@@ -1,4 +1,5 @@
 using Kv.Actors.Auth;
+using Kv.Actors.Model;
 using Kv.Actors.Watch;
 using Xunit;
 
@@ -87,8 +88,9 @@ public sealed class WatchRulesTests
     [Fact]
     public void Watchers_are_limited_for_all_streams_until_they_end_and_each_stream_gets_its_first()
     {
-        var memory = new WatchKeyMemory(0, maxWatchers: 2);
-        var (one, other) = (new WatchStreamCore(new WatchLimits(), memory), new WatchStreamCore(new WatchLimits(), memory));
+        var memory = new MemoryAccount(new MemoryBudget(1 << 30), new ClientLimits(Watchers: 2));
+        var one = new WatchStreamCore(new WatchLimits(), new WatchKeyMemory(0), new ClientAccount(memory, "one"));
+        var other = new WatchStreamCore(new WatchLimits(), new WatchKeyMemory(0), new ClientAccount(memory, "other"));
         Array.ForEach([one, one, one, other, other], static stream => stream.Create(Spec("a"), 1));
         Assert.Equal((2, 1), (one.WatcherCount, other.WatcherCount));
 
@@ -100,15 +102,16 @@ public sealed class WatchRulesTests
     [Fact]
     public void The_streams_of_one_client_do_not_use_up_the_reserve_of_watchers()
     {
-        var memory = new WatchKeyMemory(0, maxWatchers: 320);
-        var leaking = Enumerable.Range(0, 20).Select(_ => Fill(client: "leaking")).ToList();
+        var memory = new MemoryAccount(new MemoryBudget(1 << 30), new ClientLimits(Watchers: 320));
+        var leaker = new ClientAccount(memory, "leaking");
+        var leaking = Enumerable.Range(0, 20).Select(_ => Fill(leaker)).ToList();
 
         Assert.Equal([240, .. Enumerable.Repeat(1, 19)], leaking);
-        Assert.Equal(11, Fill(client: "other"));
+        Assert.Equal(11, Fill(new ClientAccount(memory, "other")));
 
-        int Fill(string client)
+        static int Fill(ClientAccount client)
         {
-            var stream = new WatchStreamCore(new WatchLimits(), memory, client);
+            var stream = new WatchStreamCore(new WatchLimits(), new WatchKeyMemory(0), client);
             for (var number = 0; number < 320; number++)
             {
                 stream.Create(Spec("a"), 1);

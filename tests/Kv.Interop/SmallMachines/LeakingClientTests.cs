@@ -19,21 +19,46 @@ public sealed class LeakingClientTests : IDisposable
 {
     private const string Leaker = "127.0.0.2";
     private const int QuotaExceeded = -125;
+    private const int MaxConnections = 512;
 
-    /// <summary>The connections that one address gets.</summary>
-    private static readonly int _share = SmallMember.MaxConnections * 3 / 4;
+    /// <summary>The connections that one address gets of <see cref="MaxConnections"/>.</summary>
+    private const int Share = MaxConnections * 3 / 4;
 
     private static readonly byte[] _connect = Wire.Frame(0, 0L, 40_000, 0L, new byte[16]);
-    private static readonly byte[] _http2 = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, 4, 0, 0, 0, 0, 0];
 
     private readonly ConcurrentBag<IDisposable> _leaked = [];
 
     public void Dispose() => _leaked.ToList().ForEach(static leaked => leaked.Dispose());
 
     [InteropFact("memory-limit")]
-    public async Task All_leaks_together_are_refused_beside_a_nearly_full_store()
+    public async Task Leaks_give_way_to_other_clients_and_to_the_store()
     {
+        const string Setting = "the member's memory limit";
         await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var other = new StoreClient(member.Server);
+        using var leaker = new StoreClient(member.Server, Leaker);
+
+        await LeakWatchersAsync(leaker, Setting);
+        var refused = await Assert.ThrowsAsync<RpcException>(() => LeakStreamsAsync(leaker));
+        Assert.Equal(new Status(StatusCode.Unavailable, $"kvactors: too many open streams ({Setting})"), refused.Status);
+        await AssertGetsWatchersAsync(other);
+        await AssertOthersServedAsync(member);
+
+        await Eventually.HoldsAsync(async () => await LeakConnectionsAsync(member.Server.Port, Http2Frames.Preface) > 1000);
+        await LeakConnectionsAsync(member.ConsulPort, Get("/v1/status/leader"));
+        await member.Server.LogHasAsync($"at the limit of connections, which is set by {Setting}");
+        await AssertOthersServedAsync(member);
+
+        await other.PutAsync(SmallMember.NearlyAllKeys, valueBytes: 200, perTxn: 100);
+        await AssertOthersServedAsync(member);
+    }
+
+    [InteropFact("memory-limit")]
+    public async Task All_leaks_together_are_refused_at_the_operator_s_limits_beside_a_nearly_full_store()
+    {
+        var limits = $"max-connections = {MaxConnections}, max-streams = 1024, max-watchers = 16384, max-leases = 24576";
+        await using var member = new SmallMember(hocon: $"kv.limits {{ {limits} }}");
         await member.Server.LaunchAsync();
         using var other = new StoreClient(member.Server);
         using var leaker = new StoreClient(member.Server, Leaker);
@@ -41,7 +66,7 @@ public sealed class LeakingClientTests : IDisposable
 
         for (var stream = 0; stream < 10; stream++)            // more than would use up the reserve if each counted as a client
         {
-            await LeakWatchersAsync(leaker);
+            await LeakWatchersAsync(leaker, "kv.limits.max-watchers");
         }
 
         await AssertGetsWatchersAsync(other);
@@ -50,15 +75,15 @@ public sealed class LeakingClientTests : IDisposable
             0, 100_000, new ParallelOptions { MaxDegreeOfParallelism = 100 },
             async (_, _) => await leaker.Leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 3600 }, cancellationToken: CancellationToken.None)));
         await AssertRefusedAsync("kv.limits.max-streams", LeakStreamsAsync(leaker));
-        Assert.InRange(await LeakConnectionsAsync(member.ZooKeeperPort, _connect), _share - 14, _share);
-        Assert.Equal(0, await LeakConnectionsAsync(member.Server.Port, _http2));
+        Assert.InRange(await LeakConnectionsAsync(member.ZooKeeperPort, _connect), Share - 14, Share);
+        Assert.Equal(0, await LeakConnectionsAsync(member.Server.Port, Http2Frames.Preface));
         Assert.Equal(0, await LeakConnectionsAsync(member.ConsulPort, Get("/v1/status/leader")));
-        Assert.InRange(await LeakConnectionsAsync(member.MetricsPort, Get("/livez")), (_share / 8) - 8, _share / 8);
+        Assert.InRange(await LeakConnectionsAsync(member.MetricsPort, Get("/livez")), (Share / 8) - 8, Share / 8);
         await member.Server.LogHasAsync("too many connections (kv.limits.max-connections)");
 
         await AssertOthersServedAsync(member);
         Dispose();
-        await Eventually.HoldsAsync(() => TryOpenAsync(member.Server.Port, _http2));
+        await Eventually.HoldsAsync(() => TryOpenAsync(member.Server.Port, Http2Frames.Preface));
         await member.KillAndRestartAsync();
         await AssertOthersServedAsync(member);
     }
@@ -75,11 +100,12 @@ public sealed class LeakingClientTests : IDisposable
         var gets = await PrepareGetsAsync(member, valueBytes: 500_000);
 
         var reads = Enumerable.Range(1, 20).SelectMany(static xid => new Request(Opcode.GetData, "/large", false).Frame(xid));
+        byte[] list = [.. Http2Frames.Preface, .. Http2Frames.ListAll()];
         (int Port, byte[] Requests)[] ports =
-            [(member.Server.Port, ListOverHttp2()), (member.ZooKeeperPort, [.. _connect, .. reads]), (member.ConsulPort, gets)];
+            [(member.Server.Port, list), (member.ZooKeeperPort, [.. _connect, .. reads]), (member.ConsulPort, gets)];
         foreach (var (port, requests) in ports)
         {
-            await Task.WhenAll(Enumerable.Range(0, _share - 4).Select(_ => TryOpenAsync(port, requests)));
+            await Task.WhenAll(Enumerable.Range(0, Share - 4).Select(_ => TryOpenAsync(port, requests)));
             await AssertOthersServedAsync(member);
             Dispose();
         }
@@ -124,16 +150,6 @@ public sealed class LeakingClientTests : IDisposable
 
     private static byte[] Get(string path) => Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");
 
-    /// <summary>The frames of a call that lists all keys, and never enlarges its window.</summary>
-    private static byte[] ListOverHttp2()
-    {
-        var path = "/etcdserverpb.KV/Range"u8;
-        byte[] headers = [0x83, 0x86, 0x04, (byte)path.Length, .. path, 0x01, 1, (byte)'a', 0x0f, 0x10, 16, .. "application/grpc"u8];
-        var range = new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End }.ToByteArray();
-        byte[] message = [0, 0, 0, 0, (byte)range.Length, .. range];
-        return [.. _http2, 0, 0, (byte)headers.Length, 1, 4, 0, 0, 0, 1, .. headers, 0, 0, (byte)message.Length, 0, 1, 0, 0, 0, 1, .. message];
-    }
-
     private static async Task AssertRefusedAsync(string text, Task leaking)
     {
         var refused = await Assert.ThrowsAsync<RpcException>(() => leaking);
@@ -165,25 +181,11 @@ public sealed class LeakingClientTests : IDisposable
         }
     }
 
-    private async Task LeakWatchersAsync(StoreClient leaker)
+    private async Task LeakWatchersAsync(StoreClient leaker, string setting)
     {
-        const int Batch = 1000;
         var call = await leaker.WatchAsync();
         _leaked.Add(call);
-        for (var first = 0; first < 50_000 && !call.ResponseStream.Current.Canceled; first += Batch)
-        {
-            foreach (var number in Enumerable.Range(first, Batch))
-            {
-                await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = StoreClient.Key(number) } });
-            }
-
-            for (var i = 0; i < Batch; i++)
-            {
-                Assert.True(await call.ResponseStream.MoveNext());
-            }
-        }
-
-        Assert.Contains("kv.limits.max-watchers", call.ResponseStream.Current.CancelReason, StringComparison.Ordinal);
+        Assert.Contains(setting, await StoreClient.AddWatchersAsync(call, count: 500_000), StringComparison.Ordinal);
     }
 
     private async Task LeakTreeWatchesAsync(SmallMember member)
@@ -221,7 +223,7 @@ public sealed class LeakingClientTests : IDisposable
     private async Task<int> LeakConnectionsAsync(int port, byte[] greeting)
     {
         var count = 0;
-        while (count < 3000 && await TryOpenAsync(port, greeting))
+        while (count < 10_000 && await TryOpenAsync(port, greeting))
         {
             count++;
         }

@@ -10,19 +10,19 @@ internal sealed class SmallMember : IAsyncDisposable
 
     private readonly MemoryLimit _limit = new(Mebibytes);
 
-    public SmallMember(bool hasBackup = false)
+    public SmallMember(bool hasBackup = false, string hocon = "")
     {
         Server = KvServer.PrepareUnder(_limit.Launcher, "default");
         string[] backup = hasBackup ? [$"--backup-to={Directory.CreateDirectory($"{Server.Scratch}/backup").FullName}"] : [];
+        var settings = Path.Combine(Server.Scratch, "small.conf");
+        File.WriteAllText(settings, hocon);
         Server.UseFlags(
         [
+            $"--hocon={settings}",
             "--enable-zookeeper", $"--listen-zookeeper-urls=http://127.0.0.1:{ZooKeeperPort}", $"--listen-metrics-urls=http://127.0.0.1:{MetricsPort}",
             "--enable-consul", $"--listen-consul-urls=http://127.0.0.1:{ConsulPort}", $"--listen-consul-dns=127.0.0.1:{FreePorts.Next()}", .. backup,
         ]);
     }
-
-    /// <summary>The default of kv.limits.max-connections in the program under test.</summary>
-    public static int MaxConnections => IsNative ? 512 : 384;
 
     /// <summary>Nine tenths of the keys of <see cref="StoreClient"/> that fit into the program under test.</summary>
     public static int NearlyAllKeys => IsNative ? 270_000 : 225_000;

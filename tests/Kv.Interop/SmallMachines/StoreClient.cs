@@ -44,6 +44,30 @@ internal sealed class StoreClient(KvServer member, string address = "127.0.0.1")
 
     public static ByteString Key(long number) => ByteString.CopyFromUtf8($"{Prefix}{number:D22}");
 
+    /// <summary>Adds watchers until they are refused, and returns the reason; empty if all were created.</summary>
+    public static async Task<string> AddWatchersAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, int count)
+    {
+        foreach (var numbers in Enumerable.Range(0, count).Chunk(1000))
+        {
+            foreach (var number in numbers)
+            {
+                await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = Key(number) } });
+            }
+
+            for (var i = 0; i < numbers.Length; i++)
+            {
+                Assert.True(await call.ResponseStream.MoveNext());
+            }
+
+            if (call.ResponseStream.Current.Canceled)
+            {
+                break;
+            }
+        }
+
+        return call.ResponseStream.Current.CancelReason;
+    }
+
     /// <summary>Puts keys in a scattered order, several in each transaction.</summary>
     public Task PutAsync(int keys, int valueBytes, int perTxn = 20)
     {

@@ -268,7 +268,8 @@ internal sealed class ConsulRequest
 
     private void Reserve(long bodyBytes)
     {
-        if (BodyBudget?.TryGrowTo(bodyBytes) == false)
+        var isReserved = Http.Features.Get<Upload>()?.Bytes >= bodyBytes;
+        if (!isReserved && BodyBudget?.TryGrowTo(bodyBytes) == false)
         {
             throw BodyBudget.Refusal!;
         }

@@ -3,10 +3,9 @@ using Kv.Actors.Model;
 
 namespace Kv.Gateway.Grpc;
 
-/// <summary>Binds a service so that the calls which a client can leave open count against <c>kv.limits.max-streams</c>.</summary>
+/// <summary>Binds a service so that the calls which a client can leave open are charged to its connection.</summary>
 /// <param name="binder">Takes the methods.</param>
-/// <param name="streams">The open calls of each connection.</param>
-internal sealed class StreamLimitBinder(ServiceBinderBase binder, ClientCounts<string> streams) : ServiceBinderBase
+internal sealed class StreamLimitBinder(ServiceBinderBase binder, MemoryAccount memory) : ServiceBinderBase
 {
     /// <inheritdoc/>
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler)
@@ -42,12 +41,21 @@ internal sealed class StreamLimitBinder(ServiceBinderBase binder, ClientCounts<s
 
     private OpenStream Open(ServerCallContext context)
     {
-        var connection = context.Peer;
-        return streams.TryTake(connection) ? new OpenStream(streams, connection) : throw ErrorMap.Exception(KvError.TooManyStreams);
+        var client = context.AccountIn(memory);
+        var cost = context.Method == "/etcdserverpb.Lease/LeaseKeepAlive" ? MemoryCost.KeepAliveStream : MemoryCost.WatchStream;
+        if (client.TryTake(cost))
+        {
+            return new OpenStream(client, cost);
+        }
+
+        // etcd's clients open a stream again after UNAVAILABLE, possibly on another member.
+        throw memory.Limits.Streams is null
+            ? new RpcException(new Status(StatusCode.Unavailable, $"kvactors: too many open streams ({MemoryAccount.Setting})"))
+            : ErrorMap.Exception(KvError.TooManyStreams);
     }
 
-    private readonly struct OpenStream(ClientCounts<string> streams, string connection) : IDisposable
+    private readonly struct OpenStream(ClientAccount client, MemoryCost cost) : IDisposable
     {
-        public void Dispose() => streams.Release(connection);
+        public void Dispose() => client.Release(cost);
     }
 }

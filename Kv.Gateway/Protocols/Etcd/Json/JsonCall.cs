@@ -36,7 +36,10 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     /// <param name="server">The server that has the method.</param>
     public async Task RunAsync(GrpcServer server)
     {
-        using var requests = new JsonRequestReader(http.Request.BodyReader, method.InputType, method.IsClientStreaming, limits, _memory);
+        using var requests = new JsonRequestReader(http.Request.BodyReader, method.InputType, method.IsClientStreaming, limits, _memory)
+        {
+            Upload = http.Features.Get<Upload>(),
+        };
         var transport = new JsonTransport(http, Headers(), _memory);
         using var returned = new CancellationTokenSource();
         var call = Begin(server, transport);

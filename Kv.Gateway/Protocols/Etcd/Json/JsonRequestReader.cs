@@ -23,6 +23,9 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
 
     private long _held;                                        // bytes currently accounted for
 
+    /// <summary>The memory that is already reserved for the body; null if there is none.</summary>
+    public Upload? Upload { get; init; }
+
     /// <summary>Reads the next message, with its prefix; null at the end of a stream of them.</summary>
     public async ValueTask<byte[]?> NextAsync(CancellationToken cancel)
     {
@@ -46,8 +49,10 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
 
     private void Hold(long bytes)
     {
-        memory.HoldRequest(bytes - _held);
-        _held = bytes;
+        var reserved = Upload is { Node: not null } ? Upload.Bytes : 0;
+        var uncovered = Math.Max(0, bytes - reserved);
+        memory.HoldRequest(uncovered - _held);
+        _held = uncovered;
     }
 
     /// <summary>The next object as a message; null at the end of the body.</summary>

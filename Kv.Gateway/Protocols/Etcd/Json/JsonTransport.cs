@@ -52,6 +52,9 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
     public void Hold(long bytes) => memory.HoldRequest(bytes);
 
     /// <inheritdoc/>
+    public void HoldRunning(long bytes) => memory.HoldRunning(bytes);
+
+    /// <inheritdoc/>
     public void Consume(int bytes)
     {
         // No flow control is needed: the next object is read only after the call has taken the previous object.

@@ -33,7 +33,7 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
                 }
                 else if (await FirstAsync(requestStream.Current, responseStream, context).ConfigureAwait(false) is { } first)
                 {
-                    stream = await node.OpenWatchAsync(batch => WriteAsync(batch, responseStream), client: context.Peer).ConfigureAwait(false);
+                    stream = await node.OpenWatchAsync(batch => WriteAsync(batch, responseStream), context.AccountIn(node.Memory)).ConfigureAwait(false);
                     watches?.Add(stream, context);
                     tracked = Track(stream, first.User);
                     ending = EndWithAsync(stream, over);

@@ -173,6 +173,11 @@ internal abstract partial class GrpcCall : ServerCallContext
     /// <summary>Ends the call with a status, unless a status was already sent.</summary>
     protected void End(Status status)
     {
+        if (status.Detail == _method.Behind.Detail)
+        {
+            Features.Get<ClientMemory>()?.ReportRefusal();
+        }
+
         if (!Interlocked.Exchange(ref _isAnswered, true))
         {
             Transport.SendStatus(status, _trailers);

@@ -11,6 +11,8 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     private readonly int _headBytes;                           // bytes of the head that are accounted for
     private HeaderField[] _headers;
     private GrpcCall? _call;                                   // null before the call starts and after its release
+    private Upload? _upload;
+    private int _withheld;                                     // consumed bytes that are not returned to the stream's window while the upload waits
     private bool _hasBegun;                                    // headers were sent
 
     /// <param name="id">Number of the stream.</param>
@@ -84,7 +86,46 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     public void Hold(long bytes) => Connection.Memory.HoldRequest(bytes);
 
     /// <inheritdoc/>
-    public void Consume(int bytes) => Connection.Consume(this, bytes);
+    public void HoldRunning(long bytes) => Connection.Memory.HoldRunning(bytes);
+
+    /// <inheritdoc/>
+    public bool TryBeginUpload(int bytes)
+    {
+        if (Connection.Memory.TryBeginUpload(bytes) is not { } upload)
+        {
+            return false;
+        }
+
+        Interlocked.Exchange(ref _upload, upload);
+        if (Volatile.Read(ref _call) is null)
+        {
+            upload.Dispose();                                  // the deadline has passed meanwhile
+        }
+        else if (!upload.Admitted.IsCompleted)
+        {
+            upload.Admitted.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(ReplenishWithheld);
+        }
+
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public void Consume(int bytes)
+    {
+        if (_upload is not { } upload)
+        {
+            Connection.Consume(this, bytes);
+            return;
+        }
+
+        Connection.Consume(bytes);                             // the connection's other calls continue
+        Connection.Memory.Take(bytes);
+        Interlocked.Add(ref _withheld, bytes);
+        if (upload.Admitted.IsCompleted)
+        {
+            ReplenishWithheld();
+        }
+    }
 
     /// <inheritdoc/>
     public void SendHeaders(Metadata headers)
@@ -130,7 +171,10 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
         HoldHead(-_headBytes);
         (_headers, _call) = ([], null);                        // the response may wait for a long time, and must not keep the request in memory
         Output.ReleaseRequest();
+        Volatile.Read(ref _upload)?.Dispose();
     }
+
+    private void ReplenishWithheld() => Connection.Replenish(this, Interlocked.Exchange(ref _withheld, 0));
 
     private void HoldHead(int bytes)
     {

@@ -31,6 +31,13 @@ internal interface ICallTransport : ICallClient
     /// <summary>Accounts for memory held for the client; a negative number releases it.</summary>
     void Hold(long bytes);
 
+    /// <summary>Like <see cref="Hold"/>, for a complete request until its call ends.</summary>
+    void HoldRunning(long bytes) => Hold(bytes);
+
+    /// <summary>Announces a large request, whose client the transport stops until it has memory for all of it. That is held until the release.</summary>
+    /// <returns>False if the request cannot even wait. A transport that passes only whole requests is never asked.</returns>
+    bool TryBeginUpload(int bytes) => false;
+
     /// <summary>Reports that bytes handed to <see cref="GrpcCall.Receive"/> were consumed, so that the client may send as many more.</summary>
     void Consume(int bytes);
 

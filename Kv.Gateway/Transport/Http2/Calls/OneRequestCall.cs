@@ -8,9 +8,14 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
     where TRequest : class
     where TResponse : class
 {
+    /// <summary>Plain requests of one frame up to this size are not accounted for, which would slow down every call.</summary>
+    private const int SmallBytes = 2048;
+
     private readonly GrpcMethod<TRequest, TResponse> _method = method;
     private PooledBuffer? _begun;                              // a request that comes in several frames
-    private int _held;                                         // bytes of the request currently accounted for
+    private UploadBuffer? _upload;                             // the same for a large request, which the transport accounts for
+    private int _held;                                         // bytes of an incomplete request that are accounted for
+    private int _running;                                      // the same for the complete request
     private bool _hasRequest;                                  // true also if no request will come
 
     /// <inheritdoc/>
@@ -19,6 +24,12 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
         Transport.Consume((int)data.Length);
         if (Volatile.Read(ref _hasRequest))
         {
+            return;
+        }
+
+        if (_upload is not null)
+        {
+            ContinueUpload(_upload, data, isLast);
             return;
         }
 
@@ -42,6 +53,10 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
         else if (isLast)
         {
             Refuse(_method.CutOff(all.Length)!.Value);
+        }
+        else if (hasPrefix && prefix.Length > Upload.FirstBytes)
+        {
+            BeginUpload(prefix, all);
         }
         else if (Transport.IsBehind)
         {
@@ -78,17 +93,43 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
         {
             Transport.Hold(-held);
         }
+
+        if (Volatile.Read(ref _running) > 0)
+        {
+            Transport.HoldRunning(-Interlocked.Exchange(ref _running, 0));
+        }
     }
 
-    private void Count(int bytes)
+    /// <summary>Collects a large request in small arrays, because many short-lived large ones fragment a small heap.</summary>
+    private void BeginUpload(MessagePrefix prefix, in ReadOnlySequence<byte> begun)
     {
-        Transport.Hold(bytes);
-        Interlocked.Add(ref _held, bytes);
+        if (!Transport.TryBeginUpload((int)prefix.Length))
+        {
+            Refuse(_method.Behind);
+            return;
+        }
+
+        _upload = new UploadBuffer(prefix);
+        _upload.Write(begun.Slice(MessagePrefix.Bytes));
+    }
+
+    private void ContinueUpload(UploadBuffer upload, in ReadOnlySequence<byte> data, bool isLast)
+    {
+        upload.Write(data);
+        if (upload.TryComplete(out var payload))
+        {
+            Take(payload, upload.Prefix.Flag != 0);
+        }
+        else if (isLast)
+        {
+            Refuse(_method.CutOff(MessagePrefix.Bytes)!.Value);
+        }
     }
 
     private void Keep(in ReadOnlySequence<byte> data)
     {
-        Count((int)data.Length);
+        Transport.Hold(data.Length);
+        Interlocked.Add(ref _held, (int)data.Length);
         if (Volatile.Read(ref _hasRequest))
         {
             Release();                                         // the deadline has passed meanwhile
@@ -113,12 +154,16 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
         }
 
         Release();
-        if (isCompressed || _begun is not null)
+        var uncounted = _upload is null ? bytes : bytes - (int)payload.Length;     // a compressed upload has grown
+        var isSmall = bytes <= SmallBytes && !isCompressed && _begun is null;
+        if (uncounted > 0 && !isSmall)
         {
-            Count(bytes);   // until the call ends. A request in one frame is small, and counting it would slow down every call
+            Transport.HoldRunning(uncounted);
+            Interlocked.Exchange(ref _running, uncounted);
         }
 
         _begun?.Dispose();
+        _upload?.Dispose();
         if (!Interlocked.Exchange(ref _hasRequest, true))
         {
             Run(request);

@@ -145,7 +145,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     {
         _application.HoldsData = true;
         await SendAsync([.. _preface, .. Frame(Headers, EndHeaders, 1, _post)]);
-        for (var i = 0; i < 32; i++)
+        for (var i = 0; i < 2; i++)
         {
             await SendAsync(Frame(Data, 0, 1, new byte[16_384]));
         }
@@ -154,7 +154,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
         Assert.DoesNotContain("window 1", await UntilAsync("ping ack"), StringComparison.Ordinal);
         _application.Take();
         await SendAsync(Frame(Ping, 0, 0, new byte[8]));
-        Assert.Equal("window 1 +262144, window 1 +262144, ping ack", await UntilAsync("ping ack"));
+        Assert.Equal("window 1 +491521, ping ack", await UntilAsync("ping ack"));      // the window has grown to 512 KiB
         for (var i = 0; i < 33; i++)
         {
             await SendAsync(Frame(Data, 0, 1, new byte[16_384]));

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Net.Sockets;
+using Kv.Actors.Model;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Tests.Config;
@@ -30,9 +31,11 @@ public sealed class ListenerBinderTests
         var options = Configured.Options($"--listen-client-urls={url} --advertise-client-urls={url} --cert-file={cert} --key-file={key}");
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        var limit = new ConnectionLimit(static () => 10, NullLogger.Instance, TimeProvider.System);
+        var account = new MemoryAccount(new MemoryBudget(1 << 30), new ClientLimits());
+        var responses = new ResponseMemory(static () => 1024);
+        var limit = new ConnectionLimit(() => account, responses, NullLogger.Instance, TimeProvider.System);
         builder.WebHost.ConfigureKestrel(kestrel =>
-            new ListenerBinder(kestrel, ClientTls.Open(options, NullLogger.Instance), new ResponseMemory(static () => 1024), limit, static next => next)
+            new ListenerBinder(kestrel, ClientTls.Open(options, NullLogger.Instance), responses, limit, static next => next)
                 .Add(Listener.Tcp("kv.echo.enabled", options.ListenClientUrls, GreetAndEchoAsync)));
         await using var server = builder.Build();
         using var patience = new CancellationTokenSource(ServiceHost.Patience);

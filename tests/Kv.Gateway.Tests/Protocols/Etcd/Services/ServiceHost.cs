@@ -55,7 +55,7 @@ public sealed class ServiceHost : IAsyncDisposable
     /// <param name="maxStreams">Requests that a connection may have open.</param>
     public static async Task<ServiceHost> StartAsync(
         Action<ServiceBinderBase> bind, int maxReceiveBytes = 1024 * 1024, RequestDelegate? pages = null,
-        long memoryBytes = long.MaxValue, uint maxStreams = uint.MaxValue)
+        long memoryBytes = long.MaxValue, uint maxStreams = uint.MaxValue, TimeProvider? clock = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -67,7 +67,7 @@ public sealed class ServiceHost : IAsyncDisposable
                 IPAddress.Loopback, 0,
                 listen => listen.Use(next =>
                     ProtocolSniffer.Use(
-                        next, connection => new Http2Connection(connection, gateway!, limits, TimeProvider.System).RunAsync(), TimeProvider.System))));
+                        next, connection => new Http2Connection(connection, gateway!, limits, clock ?? TimeProvider.System).RunAsync(), TimeProvider.System))));
         var app = builder.Build();
         gateway = new Http2Dispatcher(ServerOf(bind, maxReceiveBytes), NullLogger.Instance) { Pipeline = pages ?? TextResponses.NotFound };
         await app.StartAsync();

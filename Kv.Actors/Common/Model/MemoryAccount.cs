@@ -1,0 +1,199 @@
+namespace Kv.Actors.Model;
+
+/// <summary>Shares a member's memory between the store, the clients' connections, streams and watchers, and data in transit. Thread-safe.</summary>
+/// <remarks>
+/// <code>
+///  | store | connections, streams, watchers | in transit, or free | last 16th | reserves |
+///          |◄───────────────────────────── room ─────────────────────────────►|
+/// </code>
+/// The store comes first, because every member must apply what the cluster has accepted. Any client may fill the room that it leaves, up to the last 16th.
+/// There the largest clients are refused. When the others or the store have taken half of that 16th too, the largest are disconnected.
+/// <para>A resource for which the operator has set a number follows only that number, and reduces the room of the others.</para>
+/// </remarks>
+internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
+{
+    /// <summary>Stands in messages for the setting that governs the account.</summary>
+    public const string Setting = "the member's memory limit";
+
+    private const int LastPart = 16;
+
+    /// <summary>A byte in transit exists about three times: as received or encoded, as a message, and as garbage.</summary>
+    private const int TransitCopies = 3;
+
+    private readonly Lock _gate = new();
+    private readonly ClientHoldings _holdings = new(budget.ReserveBytes / 4);
+    private readonly Usage[] _usage = [.. Enum.GetValues<ClientResource>().Select(resource => new Usage(limits.Of(resource)))];
+    private long _storeBytes;
+    private long _countedBytes;                                // of resources that have a number as their limit
+    private long _sharedBytes;                                 // of the others
+    private long _nativeBytes;                                 // the part of both that is outside the heap
+    private long _socketBytes;
+    private long _toleratedBytes;                              // the excess that the last eviction could not remove
+
+    public ClientLimits Limits => limits;
+
+    /// <summary>Called for each refusal.</summary>
+    public Action<ClientResource, ClientAccount>? Refused { get; init; }
+
+    /// <summary>Called for each client that is disconnected.</summary>
+    public Action<ClientAccount>? Evicted { get; init; }
+
+    /// <summary>Called when <see cref="BorrowedHeapBytes"/> may have changed.</summary>
+    public Action? NativeBytesChanged { get; set; }
+
+    /// <summary>The bytes by which the heap must stay below its limit, because connections take more than the room outside it.</summary>
+    public long BorrowedHeapBytes => Math.Max(0, _nativeBytes + _socketBytes - budget.NativeBytes);
+
+    /// <summary>The size of the account.</summary>
+    public long TotalBytes => budget.SharedBytes + OutsideBytes;
+
+    /// <summary>The bytes of the store, and of all connections, streams and watchers.</summary>
+    public long UsedBytes => _storeBytes + _countedBytes + _sharedBytes;
+
+    /// <summary>The present limit of unread responses and of requests in progress.</summary>
+    public long TransitBytes => limits.ResponseBytes ?? (budget.TransitReserveBytes + (Math.Max(0, TotalBytes - UsedBytes) / TransitCopies));
+
+    /// <summary>The connections' bytes that have room outside the heap.</summary>
+    private long OutsideBytes => Math.Min(_nativeBytes, budget.NativeBytes);
+
+    private long Room => Math.Max(budget.SharedBytes - _storeBytes - _countedBytes, budget.LeastClientBytes) + OutsideBytes;
+
+    private long OpenRoom => Room - (Room / LastPart);
+
+    /// <summary>The number that all clients hold of a resource.</summary>
+    public long CountOf(ClientResource resource) => _usage[(int)resource].Count;
+
+    /// <summary>The operator's number, or else how many would fit now at their average cost.</summary>
+    public long SizeOf(ClientResource resource)
+    {
+        lock (_gate)
+        {
+            var usage = _usage[(int)resource];
+            var average = usage.Count > 0 ? usage.Bytes / usage.Count : MemoryCost.Typical(resource).Bytes;
+            var freeBytes = Math.Max(Room - _sharedBytes, budget.ReserveBytes - usage.Bytes);
+            return usage.Numbers?.Limit ?? (usage.Count + (Math.Max(0, freeBytes) / average));
+        }
+    }
+
+    /// <summary>Sets the memory of the store, and disconnects the clients that have used it so far.</summary>
+    public void SetStoreBytes(long bytes)
+    {
+        Volatile.Write(ref _storeBytes, bytes);
+        EvictIfNeeded();
+    }
+
+    /// <summary>Notes that data in transit is in the kernel's buffers; a negative number removes it.</summary>
+    public void AddSocketBytes(long bytes)
+    {
+        Interlocked.Add(ref _socketBytes, bytes);
+        NativeBytesChanged?.Invoke();
+    }
+
+    /// <inheritdoc cref="ClientAccount.TryTake"/>
+    public bool TryTake(ClientAccount client, MemoryCost cost, bool isExempt)
+    {
+        var holder = ClientHoldings.HolderOf(client, cost.Resource);
+        bool isTaken;
+        lock (_gate)
+        {
+            isTaken = _usage[(int)cost.Resource].Numbers?.TryTake(holder, isExempt) ?? (isExempt || HasRoom(holder, cost));
+            if (isTaken)
+            {
+                Add(client, cost, sign: 1);
+            }
+        }
+
+        if (!isTaken)
+        {
+            Refused?.Invoke(cost.Resource, client);
+            return false;
+        }
+
+        Changed(cost);
+        return true;
+    }
+
+    /// <inheritdoc cref="ClientAccount.Release"/>
+    public void Release(ClientAccount client, MemoryCost cost)
+    {
+        lock (_gate)
+        {
+            _usage[(int)cost.Resource].Numbers?.Release(ClientHoldings.HolderOf(client, cost.Resource));
+            Add(client, cost, sign: -1);
+        }
+
+        Changed(cost);
+    }
+
+    private bool HasRoom(object holder, MemoryCost cost)
+    {
+        var wanted = _sharedBytes + cost.Bytes;
+        if (wanted <= OpenRoom)
+        {
+            return true;
+        }
+
+        var fitsReserve = _usage[(int)cost.Resource].Bytes + cost.Bytes <= budget.ReserveBytes;
+        return (wanted <= Room || fitsReserve) && !_holdings.IsAmongLargest(holder);
+    }
+
+    private void Add(ClientAccount client, MemoryCost cost, int sign)
+    {
+        var usage = _usage[(int)cost.Resource];
+        var bytes = sign * cost.Bytes;
+        usage.Count += sign;
+        usage.Bytes += bytes;
+        _nativeBytes += sign * cost.NativeBytes;
+        if (usage.Numbers is null)
+        {
+            _sharedBytes += bytes;
+            _holdings.Add(client, cost.Resource, bytes);
+        }
+        else
+        {
+            _countedBytes += bytes;
+        }
+    }
+
+    private void Changed(MemoryCost cost)
+    {
+        EvictIfNeeded();
+        if (cost.NativeBytes > 0)
+        {
+            NativeBytesChanged?.Invoke();
+        }
+    }
+
+    private void EvictIfNeeded()
+    {
+        List<ClientAccount> evicted;
+        lock (_gate)
+        {
+            var excess = Math.Max(0, _holdings.StayingBytes - OpenRoom);
+            _toleratedBytes = Math.Min(_toleratedBytes, excess);
+            if (excess - _toleratedBytes <= Room / LastPart / 2)
+            {
+                return;
+            }
+
+            evicted = _holdings.Evict(wantedBytes: OpenRoom, maxBytes: Room + (_usage.Length * budget.ReserveBytes));
+            _toleratedBytes = Math.Max(0, _holdings.StayingBytes - OpenRoom);
+        }
+
+        foreach (var client in evicted)
+        {
+            Evicted?.Invoke(client);
+            client.Disconnect?.Invoke();
+        }
+    }
+
+    private sealed class Usage(int? limit)
+    {
+        /// <summary>Applies the operator's number; null without one.</summary>
+        public ClientCounts<object>? Numbers { get; } = limit is { } total ? new ClientCounts<object>(new SharedLimit(total)) : null;
+
+        public long Count { get; set; }
+
+        public long Bytes { get; set; }
+    }
+}

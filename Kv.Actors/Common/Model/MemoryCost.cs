@@ -1,0 +1,37 @@
+namespace Kv.Actors.Model;
+
+/// <summary>The things that a client can keep open for any time.</summary>
+internal enum ClientResource
+{
+    Connections,
+    Streams,
+    Watchers,
+}
+
+/// <summary>The measured memory of one idle connection, stream or watcher. Data in transit is charged separately.</summary>
+/// <param name="Bytes">The total.</param>
+/// <param name="NativeBytes">The part outside the heap: the kernel's socket, and OpenSSL's state.</param>
+internal readonly record struct MemoryCost(ClientResource Resource, int Bytes, int NativeBytes = 0)
+{
+    private const int KiB = 1024;
+
+    /// <summary>With the few buffers that a connection may hold however short memory is.</summary>
+    public static MemoryCost Connection => new(ClientResource.Connections, 20 * KiB, 2 * KiB);
+
+    /// <summary>OpenSSL begins with 30 kB, and keeps 70 kB once it has received and sent a record of full size.</summary>
+    public static MemoryCost TlsConnection => new(ClientResource.Connections, 84 * KiB, 70 * KiB);
+
+    /// <summary>A call with a watch stream's actors, which locks and elections use too.</summary>
+    public static MemoryCost WatchStream => new(ClientResource.Streams, 18 * KiB);
+
+    public static MemoryCost KeepAliveStream => new(ClientResource.Streams, 3 * KiB);
+
+    public static MemoryCost Watcher(int keyBytes) => new(ClientResource.Watchers, 450 + keyBytes);
+
+    public static MemoryCost Typical(ClientResource resource) => resource switch
+    {
+        ClientResource.Connections => TlsConnection,
+        ClientResource.Streams => WatchStream,
+        _ => Watcher(keyBytes: 64),
+    };
+}
