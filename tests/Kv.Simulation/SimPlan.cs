@@ -111,6 +111,9 @@ internal enum FaultKinds
     /// <summary>Disks stay full until an operator acts, and the run ends with the manual's procedure for a full disk. Not in <see cref="All"/>.</summary>
     Full = 4194304,
 
+    /// <summary>Not a fault: the members have tiny and unequal memory budgets, so that writes wait. Not in <see cref="All"/>.</summary>
+    Budgets = 8388608,
+
     /// <summary>The default scenario: faults that a member must tolerate without help. Some seeds have others too (<see cref="SimPlan.ForSeed"/>).</summary>
     All = Crashes | Disks | Network | Time | Members | Stops | Lag,
 }

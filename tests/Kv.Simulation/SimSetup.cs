@@ -47,6 +47,13 @@ internal sealed record SimSetup(
     /// <summary>The limit of bytes that a member applies ahead of its disk: none, a few entries, or the default.</summary>
     public long MaxUnsyncedBytes => (Seed % 7) switch { 0 => 0, 1 or 2 => 512, _ => 16 << 20 };
 
+    /// <summary>The memory of a machine. The tiny ones have room for one, two or four proposals. No seed depends on the real machine's memory.</summary>
+    public MemoryBudget MemoryOf(int machine)
+    {
+        var tinyBytes = 32L * 1024 << (int)((Seed + (ulong)machine) % 3);
+        return new MemoryBudget(Plan.Faults.HasFlag(FaultKinds.Budgets) ? tinyBytes : 16L << 30);
+    }
+
     /// <summary>Peer URL of a machine. The host of a StatefulSet's pod has the pod's name.</summary>
     public string UrlOf(int machine) => Plan.Faults.HasFlag(FaultKinds.Sizes) ? $"http://n{machine}.kv:2380" : $"http://10.0.0.{machine}:2380";
 
@@ -102,7 +109,7 @@ internal sealed record SimSetup(
             size = {{(Plan.Faults.HasFlag(FaultKinds.Sizes) ? "statefulset/n" : "0")}}
           }
           raft.max-unsynced-bytes = {{MaxUnsyncedBytes}}
-          store.key-memory-bytes = 1GiB # it is in the log, so the default would make a seed's history depend on the machine
+          store.key-memory-bytes = 1GiB # the clients do not free space after an alarm
           node-dispatcher = "akka.actor.default-dispatcher"
           watch-dispatcher = "akka.actor.default-dispatcher"
           persistence.journal-dispatcher = "akka.actor.default-dispatcher"
@@ -123,6 +130,7 @@ internal sealed record SimSetup(
           store.segment-bytes = {{StoreSegmentBytes}}
           store.rewrite-bytes-per-second = {{RewriteBytesPerSecond}}
           store.scrub-bytes-per-second = 4096
+          watch.queue-bytes = {{(Plan.Faults.HasFlag(FaultKinds.Budgets) ? "1024" : "auto")}}
           store.scrub-interval = {{ScrubSeconds}}s
           store.apply-turn = {{(Seed % 3 == 0 ? "0s" : "5ms")}}
           raft {

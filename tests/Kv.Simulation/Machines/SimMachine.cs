@@ -473,6 +473,7 @@ internal sealed class SimMachine
                 OpenObjectStore = World.Bucket is { } bucket ? _ => bucket.Open(process) : null,
                 Clock = Clock,
                 Executor = new SimWorkers(process),
+                Memory = World.Setup.MemoryOf(Number),
                 Inspect = core => process.Raft = core,
                 Transport = new SimPeerTransport(process),
                 Seed = _random.NextULong(),
