@@ -106,6 +106,12 @@ internal sealed class JsonParts : IDisposable
             return false;
         }
 
+        if (_http.Features.Get<ClientMemory>() is { IsEvicted: true })
+        {
+            _http.Abort();                                     // at once: hundreds of other documents may begin before this one continues
+            throw new OperationCanceledException("The client is disconnected to free its memory.");
+        }
+
         await Task.Yield();                                    // a fast client must not keep the thread, which may be the store's
         _http.RequestAborted.ThrowIfCancellationRequested();
         MoveNext();

@@ -62,6 +62,10 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     /// <returns>False if the wait timed out.</returns>
     public Task<bool> WaitAsync(CancellationToken gone) => ResponseMemory.WaitAsync(() => IsBehind && !gone.IsCancellationRequested, clock);
 
+    /// <summary>Waits in the same way until <see cref="HasRoomFor"/> is true.</summary>
+    public Task<bool> WaitForRoomAsync(long bytes, CancellationToken gone) =>
+        ResponseMemory.WaitAsync(() => !HasRoomFor(bytes) && !gone.IsCancellationRequested, clock);
+
     /// <summary>Accounts for memory that responses hold; a negative number releases it.</summary>
     public void Hold(long bytes)
     {

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Kv.Gateway.Http;
+using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
@@ -17,6 +18,9 @@ namespace Kv.Gateway.Json;
 /// </remarks>
 internal sealed class JsonResponse(HttpContext http, MethodDescriptor method)
 {
+    /// <summary>A message exists as bytes and as JSON, and both again while it is measured.</summary>
+    private const int Copies = 4;
+
     /// <summary>Only Kestrel's HTTP/1 body has both features. A WebSocket, or middleware that encodes the body, replaces it and must not get chunks.</summary>
     private readonly bool _writesChunks = method.IsServerStreaming && HttpProtocol.IsHttp11(http.Request.Protocol)
         && http.Features.Get<IHttpResponseBodyFeature>() is IHttpMinResponseDataRateFeature;
@@ -50,6 +54,11 @@ internal sealed class JsonResponse(HttpContext http, MethodDescriptor method)
 
     public async Task SendAsync(LongMessage message)
     {
+        if (IsStream)
+        {
+            await WaitForMemoryAsync((long)Copies * message.Length).ConfigureAwait(false);
+        }
+
         using var parts = PartsOf(message);
         parts.MoveNext();
         var chunkBytes = _writesChunks && !parts.IsLast ? await MeasureAsync(message).ConfigureAwait(false) : parts.Current.Length;
@@ -102,6 +111,25 @@ internal sealed class JsonResponse(HttpContext http, MethodDescriptor method)
     private Task SendChunkAsync(ReadOnlySpan<byte> content) => SendBytesAsync([.. ChunkHead(content.Length), .. content, .. "\r\n"u8]);
 
     private Task SendBytesAsync(byte[] bytes) => JsonBody.SendCountedAsync(http, bytes, isOnly: false);
+
+    /// <summary>One event reaches all its watchers at once, so they take turns. A watcher that is disconnected resumes from its last revision.</summary>
+    private async ValueTask WaitForMemoryAsync(long bytes)
+    {
+        var memory = http.Features.GetRequiredFeature<ClientMemory>();
+        if (memory.HasRoomFor(bytes))
+        {
+            return;
+        }
+
+        await memory.WaitForRoomAsync(bytes, http.RequestAborted).ConfigureAwait(false);
+        http.RequestAborted.ThrowIfCancellationRequested();
+        if (!memory.HasRoomFor(bytes) && memory.IsVeryShort)
+        {
+            memory.ReportRefusal();
+            http.Abort();
+            throw new OperationCanceledException("The member has no memory for the next message.");
+        }
+    }
 
     private void SetHeaders()
     {

@@ -85,7 +85,7 @@ internal static class WebSocketCall
             await answer(request).ConfigureAwait(false);
             await request.Response.CompleteAsync().ConfigureAwait(false);
         }
-        catch (IOException)
+        catch (Exception failure) when (failure is IOException || (failure is OperationCanceledException && !request.RequestAborted.IsCancellationRequested))
         {
             socket.Abort();                                    // a partly sent message must not look complete
             throw;
