@@ -30,4 +30,8 @@ public sealed class WatchHistory(MvccRoot root, AuthState? auth = null) : IWatch
 
     /// <inheritdoc/>
     public KeyVersion? Previous(KeyVersion change) => root.Previous(change);
+
+    long IWatchHistory.RevisionAt(int index) => _history.RevisionAt(index).Main;
+
+    byte[] IWatchHistory.KeyAt(int index) => _history.KeyAt(index);
 }

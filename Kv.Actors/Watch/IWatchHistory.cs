@@ -21,6 +21,12 @@ public interface IWatchHistory
     /// <summary>The change at a position, in order of revision. O(1).</summary>
     KeyVersion this[int index] { get; }
 
+    /// <summary>The main revision of the change at a position.</summary>
+    internal long RevisionAt(int index) => this[index].ModRevision;
+
+    /// <summary>The key of the change at a position.</summary>
+    internal byte[] KeyAt(int index) => this[index].Key;
+
     /// <summary>Position of the first change with a main revision of at least <paramref name="main"/>; <see cref="Count"/> if there is
     /// none. O(log n).</summary>
     int IndexOf(long main);

@@ -62,15 +62,15 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
         var (count, revisions, left) = (history.Count, 0, scanBudget--);
         while (budgetBytes > 0 && revisions < limits.CatchUpRevisions && left > 0)
         {
-            if (index >= count || history[index].ModRevision > upTo)
+            if (index >= count || history.RevisionAt(index) > upTo)
             {
                 Next = upTo + 1;
                 return;
             }
 
-            var revision = history[index].ModRevision;
+            var revision = history.RevisionAt(index);
             var end = index + 1;
-            while (end < count && history[end].ModRevision == revision)
+            while (end < count && history.RevisionAt(end) == revision)
             {
                 end++;
             }
@@ -89,7 +89,7 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
             index = end;
         }
 
-        if (index >= count || history[index].ModRevision > upTo)
+        if (index >= count || history.RevisionAt(index) > upTo)
         {
             Next = upTo + 1;
         }
@@ -111,7 +111,7 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
     {
         bytes = 0;
         EventBatch? batch = null;
-        var revision = history[from].ModRevision;
+        var revision = history.RevisionAt(from);
         if (_foundFor != revision)
         {
             batch = FindWatchers(history, from, to);
@@ -171,7 +171,7 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
         _found.Clear();
         for (var i = from; i < to && _found.Count == 0; i++)
         {
-            Find(history[i].Key);                              // most revisions have one event, or none that is watched
+            Find(history.KeyAt(i));                            // most revisions have one event, or none that is watched
         }
 
         if (_found.Count == 0 || to - from == 1)

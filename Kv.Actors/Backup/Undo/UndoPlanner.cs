@@ -24,7 +24,7 @@ internal sealed class UndoPlanner(UndoScope scope, KeysAt old, KeysAt current, F
     /// <summary>Whether two versions have the same value and lease. Null is a missing key.</summary>
     /// <exception cref="IOException">A value cannot be read from its file.</exception>
     public static bool AreEqual(KeyVersion? one, KeyVersion? other) =>
-        ReferenceEquals(one, other)
+        Equals(one, other)
         || (one is not null && other is not null && one.Lease == other.Lease && one.ValueLength == other.ValueLength
             && one.ReadValue().Span.SequenceEqual(other.ReadValue().Span));
 

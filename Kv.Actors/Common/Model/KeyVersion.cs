@@ -19,7 +19,7 @@ public sealed class KeyVersion
     private readonly uint _sinceCreate;                        // ModRevision - CreateRevision
     private object _key;                                       // the key's bytes; a WideFields if the version is IsWide
     private object? _holder;                                   // null while the value is being moved
-    private int _offset;                                       // in the holder: an array, or a window of a file
+    private int _offset;                                       // in the holder: an array, a window of a file, or a ValueTable
     private uint _checksum;
 
     /// <summary>Creates the version that a put makes.</summary>
@@ -36,11 +36,18 @@ public sealed class KeyVersion
 
     /// <summary>Creates the version that a put makes, with a value that may lie in a file.</summary>
     internal KeyVersion(byte[] key, in ValuePlace value, Revision mod, long createRevision, long version, LeaseId lease)
+        : this(key, new VersionFields(mod, createRevision, version, lease, value.Length, ChecksumOf(value)), value.Holder, value.OffsetInHolder)
     {
-        _holder = value.Holder;
-        _offset = OffsetInHolder(value);
-        ValueLength = value.Length;
-        _checksum = value.Holder is byte[] bytes ? Crc32C.Compute(bytes.AsSpan(_offset, value.Length)) : value.Checksum;
+    }
+
+    /// <summary>Creates a version whose value is at an offset of an array or a window, or at an index of a <see cref="ValueTable"/>.</summary>
+    internal KeyVersion(byte[] key, in VersionFields fields, object holder, int offset)
+    {
+        var (mod, createRevision, version, lease) = (fields.Revision, fields.CreateRevision, fields.Version, fields.Lease);
+        _holder = holder;
+        _offset = offset;
+        ValueLength = fields.ValueLength;
+        _checksum = fields.Checksum;
         ModRevision = mod.Main;
         Sub = mod.Sub;
         var sinceCreate = (ulong)(mod.Main - createRevision);
@@ -104,7 +111,7 @@ public sealed class KeyVersion
                 var offset = Volatile.Read(ref _offset);
                 if (holder is not null && ReferenceEquals(holder, Volatile.Read(ref _holder)))
                 {
-                    return (holder, StartOf(holder) + offset);
+                    return AsTable(holder)?.PlaceOf(offset) ?? (holder, ValuePlace.StartOf(holder) + offset);
                 }
             }
         }
@@ -112,6 +119,9 @@ public sealed class KeyVersion
 
     /// <summary>The file that holds the value; null for one in memory.</summary>
     internal ValueFile? InFile => Place.Holder is ValueFile[] file ? file[0] : null;
+
+    /// <summary>Whether the store keeps this version packed, so that the object takes memory only for those who refer to it.</summary>
+    internal bool IsPacked => _holder is { } holder && AsTable(holder) is not null;
 
     /// <summary>Whether a read has shown that the value is lost: see <see cref="LostValueException"/>.</summary>
     internal bool IsLost => InFile?.HasLost(this) == true;
@@ -190,8 +200,15 @@ public sealed class KeyVersion
     /// <summary>Moves the value to another location that holds the same bytes. One thread at a time; readers are not affected.</summary>
     internal void MoveValue(in ValuePlace to)
     {
-        var offset = OffsetInHolder(to);
-        Volatile.Write(ref _holder, null);
+        var offset = to.OffsetInHolder;
+        var from = TakePlace();
+        if (AsTable(from.Holder) is { } table)
+        {
+            Volatile.Write(ref _holder, table);
+            table.MoveValue(from.Offset, to);
+            return;
+        }
+
         Volatile.Write(ref _offset, offset);
         if (to.Holder is ValueFile[])
         {
@@ -199,6 +216,22 @@ public sealed class KeyVersion
         }
 
         Volatile.Write(ref _holder, to.Holder);
+    }
+
+    /// <summary>Leaves the place of the value to a table, which must let readers wait until it has stored that place.</summary>
+    /// <returns>False if the table of another store has it.</returns>
+    internal bool TryHandOver(ValueTable table, int index, out (object Holder, int Offset) place)
+    {
+        place = TakePlace();
+        if (AsTable(place.Holder) is { } other)
+        {
+            Volatile.Write(ref _holder, other);
+            return false;
+        }
+
+        Volatile.Write(ref _offset, index);
+        Volatile.Write(ref _holder, table);
+        return true;
     }
 
     /// <summary>Replaces the key's array by another one with the same bytes, so that the versions of a key share one. Readers are not affected.</summary>
@@ -217,9 +250,29 @@ public sealed class KeyVersion
     /// <summary>Creates a tombstone: key and revision only.</summary>
     public static KeyVersion Tombstone(byte[] key, Revision mod) => new(key, ArraySegment<byte>.Empty, mod, 0, 0, LeaseId.None);
 
-    private static long StartOf(object holder) => holder.GetType() == typeof(byte[]) ? 0 : ValueFile.StartOf(Unsafe.As<ValueFile[]>(holder));
+    /// <summary>Whether both objects stand for the same change in the same store. Each read of an old version may create a new object.</summary>
+    public override bool Equals(object? obj) =>
+        obj is KeyVersion other && ReferenceEquals(Key, other.Key) && Revision == other.Revision && Version == other.Version && Checksum == other.Checksum;
 
-    private static int OffsetInHolder(in ValuePlace place) => checked((int)(place.Offset - StartOf(place.Holder)));
+    /// <inheritdoc/>
+    public override int GetHashCode() => Revision.GetHashCode();
+
+    private static ValueTable? AsTable(object holder) => holder.GetType() == typeof(byte[]) ? null : holder as ValueTable;
+
+    private static uint ChecksumOf(in ValuePlace value) =>
+        value.Holder is byte[] bytes ? Crc32C.Compute(bytes.AsSpan((int)value.Offset, value.Length)) : value.Checksum;
+
+    /// <summary>Clears the holder, so that other threads wait until the caller has set one again.</summary>
+    private (object Holder, int Offset) TakePlace()
+    {
+        for (var wait = default(SpinWait); ; wait.SpinOnce())
+        {
+            if (Interlocked.Exchange(ref _holder, null) is { } holder)
+            {
+                return (holder, _offset);
+            }
+        }
+    }
 
     private sealed class WideFields(long createRevision, long version, LeaseId lease)
     {

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Kv.Actors.Model;
 
 /// <summary>The location of a value's bytes.</summary>
@@ -5,7 +7,14 @@ namespace Kv.Actors.Model;
 /// <param name="Offset">Where the value begins in the array or the file.</param>
 /// <param name="Length">Bytes of the value.</param>
 /// <param name="Checksum">CRC-32C of the value, for one in a file.</param>
-internal readonly record struct ValuePlace(object Holder, long Offset, int Length, uint Checksum = 0);
+internal readonly record struct ValuePlace(object Holder, long Offset, int Length, uint Checksum = 0)
+{
+    /// <summary>Where the value begins in the array or the window.</summary>
+    public int OffsetInHolder => checked((int)(Offset - StartOf(Holder)));
+
+    /// <summary>Returns the offset at which an array or a window begins.</summary>
+    public static long StartOf(object holder) => holder.GetType() == typeof(byte[]) ? 0 : ValueFile.StartOf(Unsafe.As<ValueFile[]>(holder));
+}
 
 /// <summary>A file that holds values, which are read on demand. Safe for any number of readers.</summary>
 internal abstract class ValueFile

@@ -26,6 +26,9 @@ public sealed class RangeResponseEncoder(RangeResult result, bool keysOnly) : Ke
     public ulong RaftTerm { get; set; }
 
     /// <inheritdoc/>
+    public override long CountOwnBytes() => VersionList.CopiesIn(Kvs);
+
+    /// <inheritdoc/>
     protected override int HeadSize => KvWire.FieldSize(HeaderSize());
 
     /// <inheritdoc/>

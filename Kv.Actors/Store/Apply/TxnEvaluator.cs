@@ -36,6 +36,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     private Func<MvccStore.WriteTxn, DeleteRangeRequest, RangeResult>? _delete;
     private ByteString? _deletedFrom;
     private KvError _rangeError;
+    private HashSet<KeyVersion>? _copies;
     private bool _lacksValue;
 
     /// <summary>Runs <paramref name="request"/>.</summary>
@@ -276,8 +277,28 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
 
         // A copy, because the array of a sorted or filtered range also has the keys that are not returned.
         _deferred ??= new Dictionary<ResponseOp, VersionList>(ReferenceEqualityComparer.Instance);
-        _deferred.Add(op, new VersionList(kvs.ToArray(), keysOnly));
+        _deferred.Add(op, new VersionList(ShareCopies(kvs.ToArray()), keysOnly));
         return true;
+    }
+
+    /// <summary>Keeps one object for a packed version, because a transaction may read it a hundred times.</summary>
+    private KeyVersion[] ShareCopies(KeyVersion[] kvs)
+    {
+        foreach (ref var kv in kvs.AsSpan())
+        {
+            if (!kv.IsPacked)
+            {
+                continue;
+            }
+
+            _copies ??= [];
+            if (!_copies.Add(kv) && _copies.TryGetValue(kv, out var first))
+            {
+                kv = first;
+            }
+        }
+
+        return kvs;
     }
 
     private static T Required<T>(T? writer)

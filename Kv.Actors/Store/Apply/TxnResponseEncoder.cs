@@ -32,7 +32,8 @@ internal sealed class TxnResponseEncoder(TxnResponse outline, Dictionary<Respons
     public long Size() => IsComplete ? outline.CalculateSize() : SizeOf(outline);
 
     /// <summary>Counts the bytes of replaced and deleted versions, which the store can drop before they are written. O(keys).</summary>
-    public long CountOwnBytes() => deferred?.Sum(static pair => pair.Key.ResponseRange is null ? VersionList.MemoryOf(pair.Value.Kvs) : 0) ?? 0;
+    public long CountOwnBytes() =>
+        deferred?.Sum(static pair => pair.Key.ResponseRange is null ? VersionList.MemoryOf(pair.Value.Kvs) : VersionList.CopiesIn(pair.Value.Kvs)) ?? 0;
 
     /// <summary>Writes the whole message.</summary>
     public void WriteTo(IBufferWriter<byte> output)

@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
 
 namespace Kv.Actors.Apply;
 
@@ -17,6 +18,18 @@ internal sealed record VersionList(KeyVersion[] Kvs, bool KeysOnly)
         foreach (var kv in kvs)
         {
             bytes += KvWire.KeyValueFieldSize(kv, keysOnly);
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Returns the bytes of the objects that a read has created for packed versions.</summary>
+    public static long CopiesIn(ReadOnlySpan<KeyVersion> kvs)
+    {
+        var bytes = 0L;
+        foreach (var kv in kvs)
+        {
+            bytes += kv.IsPacked ? KeyMemory.ObjectBytes : 0;
         }
 
         return bytes;

@@ -71,7 +71,7 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
         var keys = published.Current.Kv;
         foreach (var record in keys.Records().TakeWhile(_ => clock.GetElapsedTime(started) < limit))
         {
-            if (record.InFile is not null && keys.Get(record.Key) != record)
+            if (record.InFile is not null && !record.Equals(keys.Get(record.Key)))
             {
                 record.TryReadValue(out _);
             }

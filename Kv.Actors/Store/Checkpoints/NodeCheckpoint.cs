@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
 using Kv.Actors.Raft;
 using Kv.Actors.State;
 using Kv.Persistence.Bolt;
@@ -17,7 +18,7 @@ namespace Kv.Actors.Snapshots;
 /// <param name="values">Moves values into the file once it is durable; null to leave them in place.</param>
 internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ValuePlacement? values = null) : ICheckpointSource, IMeasuredCheckpoint
 {
-    private KeyVersion[] _records = [];
+    private IReadOnlyList<KeyVersion> _records = [];
 
     private static ReadOnlySpan<byte> RaftBucket => "raft"u8;
 
@@ -26,8 +27,14 @@ internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, 
     /// <inheritdoc/>
     public void WriteTo(BoltWriter writer)
     {
-        _records = [.. root.Kv.Records()];                     // only once, because sorting the records that survived a compaction is slow
-        Array.ForEach(_records, record => ValuePlacement.Verify(record, values));
+        var records = new RecordList(root.Kv);
+        records.AddRange(root.Kv.Records());                   // only once, because sorting the records that survived a compaction is slow
+        foreach (var record in records)
+        {
+            ValuePlacement.Verify(record, values);
+        }
+
+        _records = records;
         EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), _records);
         WriteRaft(writer, raft);
     }

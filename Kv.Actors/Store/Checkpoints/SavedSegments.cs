@@ -11,6 +11,9 @@ namespace Kv.Actors.Snapshots;
 /// <param name="RemovalCount">The root's position in its <see cref="RemovalLog"/>.</param>
 internal sealed record SavedSegments(IReadOnlyList<SegmentInfo> Segments, Revision Last, long RemovalCount)
 {
+    /// <summary>Many removals are read in steps, because a copy of all would take more than half as much memory as the versions did.</summary>
+    private const int MaxSteps = 8;
+
     /// <summary>The start of a checkpoint that writes all records.</summary>
     public static SavedSegments None { get; } = new([], default, 0);
 
@@ -36,19 +39,36 @@ internal sealed record SavedSegments(IReadOnlyList<SegmentInfo> Segments, Revisi
     /// <returns>Null if the store no longer knows all removals.</returns>
     public List<SegmentInfo>? WithoutRemoved(MvccRoot root)
     {
-        var removed = new List<RemovedRecord>();
-        var isKnown = root.RemovalCount >= RemovalCount && root.Removals.TryRead(RemovalCount, root.RemovalCount, removed);
-        if (!isKnown)
+        if (root.RemovalCount < RemovalCount)
         {
             return null;
         }
 
+        var step = Math.Max(MvccStore.MinRetainedRemovals, ((root.RemovalCount - RemovalCount) / MaxSteps) + 1);
+        var removed = new List<RemovedRecord>();
+        List<SegmentInfo> left = [.. Segments];
+        for (var from = RemovalCount; from < root.RemovalCount; from += step)
+        {
+            removed.Clear();
+            if (!root.Removals.TryRead(from, Math.Min(from + step, root.RemovalCount), removed))
+            {
+                return null;
+            }
+
+            left = Without(left, removed);
+        }
+
+        return left;
+    }
+
+    private List<SegmentInfo> Without(List<SegmentInfo> segments, List<RemovedRecord> removed)
+    {
         removed.RemoveAll(record => record.Revision > Last);   // added and removed since, so no segment has them
         removed.Sort(static (a, b) => a.Revision.CompareTo(b.Revision));
-        var left = new List<SegmentInfo>(Segments.Count);
+        var left = new List<SegmentInfo>(segments.Count);
         var dead = new List<RecordId>();
         var next = 0;
-        foreach (var segment in Segments)
+        foreach (var segment in segments)
         {
             var weight = 0L;
             dead.Clear();

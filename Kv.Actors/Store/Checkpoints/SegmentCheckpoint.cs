@@ -60,7 +60,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
                 continue;
             }
 
-            var records = new List<KeyVersion>();
+            var records = new RecordList(_kv);
             for (; i < kept.Count && rewritten[i]; i++)
             {
                 records.AddRange(LiveRecords(kept[i]));
@@ -183,7 +183,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     }
 
     /// <summary>Refuses records that cannot fit. An attempt would take the last free bytes, which the log may need.</summary>
-    private void RequireRoomFor(IReadOnlyList<KeyVersion> added)
+    private void RequireRoomFor(RecordList added)
     {
         var free = store.Files.Disk.Space(store.Files.Path).FreeBytes;
         if (_requiredBytes > free && added.Sum(static record => (long)record.Key.Length + record.ValueLength) > free)
@@ -193,7 +193,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     }
 
     /// <summary>Finds the segments that still have live records, and the records that no segment has.</summary>
-    private (List<SegmentInfo> Kept, IReadOnlyList<KeyVersion> Added) FindChanges(Action<string> log)
+    private (List<SegmentInfo> Kept, RecordList Added) FindChanges(Action<string> log)
     {
         if (store.Find(_kv) is { } previous && previous.WithoutRemoved(_kv) is { } kept)
         {
@@ -245,12 +245,12 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     }
 
     /// <summary>Finds the store's records that are in a segment: through its index, or by a scan of the store if that is damaged.</summary>
-    private List<KeyVersion> LiveRecords(SegmentInfo segment)
+    private IEnumerable<KeyVersion> LiveRecords(SegmentInfo segment)
     {
         try
         {
             using var file = store.Files.Open(segment);
-            var records = new List<KeyVersion>(segment.LiveRecords);
+            var records = new RecordList(_kv);
             _reader.Begin(file, segment);
             while (_reader.MoveNext())
             {
@@ -262,7 +262,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         catch (DamagedFileException)
         {
             var before = new Revision(segment.First.Main, segment.First.Sub - 1);
-            return [.. _kv.StoredAfter(before).TakeWhile(record => record.Revision <= SavedSegments.RevisionOf(segment.Last))];
+            return _kv.StoredAfter(before).TakeWhile(record => record.Revision <= SavedSegments.RevisionOf(segment.Last));
         }
     }
 
@@ -312,7 +312,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     }
 
     /// <summary>Writes records as segments of about equal size, and returns their bytes.</summary>
-    private long Write(IReadOnlyList<KeyVersion> records, Action<IDiskFile> sync)
+    private long Write(RecordList records, Action<IDiskFile> sync)
     {
         var totalWeight = records.Sum(static record => (long)KvWire.BoltBytes(record));
         var split = store.Planner.SplitWeight(totalWeight);
@@ -333,7 +333,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
 
             store.Files.Add(segment, _reader, store.IsLost);
             _segments.Add(segment);
-            _written.Add(segment.Name, records.Skip(first).Take(next - first));
+            _written.Add(segment.Name, Enumerable.Range(first, next - first).Select(i => records[i]));
             bytes += segment.Bytes;
         }
 

@@ -35,6 +35,9 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <summary>A full collection costs as much as the heap is large, so one is started only for this part of the heap or of the store's files.</summary>
     private const int CollectedPart = 8;
 
+    /// <summary>Limits the objects for packed versions while their values are searched in the log.</summary>
+    private const int ChangesAtOnce = 64 * 1024;
+
     /// <summary>A running member's writes are not delayed for fewer bytes of unmoved values.</summary>
     private const long LeastBacklogBytes = 12 << 20;
 
@@ -248,38 +251,32 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
                 newest += history[end].ValueLength;
             }
 
-            var changes = new List<KeyVersion>();
-            var bytes = 0L;
-            for (var i = history.IndexOf(_loggedTo + 1); i < end; i++)
+            var start = Math.Min(history.IndexOf(_loggedTo + 1), end);
+            var older = new HistorySlice(history, start, end - start);
+            foreach (var changes in older.Where(static change => change is { ValueLength: > 0, InFile: null }).Chunk(ChangesAtOnce))
             {
-                if (history[i] is { ValueLength: > 0, InFile: null } change)
-                {
-                    changes.Add(change);
-                    bytes += change.ValueLength;
-                }
+                MoveToLog(changes, log);
             }
-
-            if (changes.Count == 0)
-            {
-                return;
-            }
-
-            var segments = new ValueSegments();
-            foreach (var missing in MoveAll(changes, log))
-            {
-                if (missing.ValueLength < ValueSegments.LargeValueBytes)
-                {
-                    missing.MoveValue(segments.Add(missing.ReadValue().Span));
-                }
-            }
-
-            _loggedTo = changes[^1].ModRevision - 1;           // its transaction may continue after the last change
-            Collect(bytes);
         }
     }
 
+    private void MoveToLog(KeyVersion[] changes, LoggedValues log)
+    {
+        var segments = new ValueSegments();
+        foreach (var missing in MoveAll(changes, log))
+        {
+            if (missing.ValueLength < ValueSegments.LargeValueBytes)
+            {
+                missing.MoveValue(segments.Add(missing.ReadValue().Span));
+            }
+        }
+
+        _loggedTo = changes[^1].ModRevision - 1;               // its transaction may continue after the last change
+        Collect(changes.Sum(static change => (long)change.ValueLength));
+    }
+
     /// <summary>Returns the changes that are not in the log. A search can skip a value that recurs, so it is repeated while it finds large ones.</summary>
-    private List<KeyVersion> MoveAll(List<KeyVersion> changes, LoggedValues log)
+    private List<KeyVersion> MoveAll(IReadOnlyList<KeyVersion> changes, LoggedValues log)
     {
         while (true)
         {
@@ -331,7 +328,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         var room = total <= memoryBytes ? long.MaxValue : _newest;
         for (var i = records.Count - 1; i >= 0; i--)
         {
-            if (records[i].ValueLength <= 0 || records[i].Place.Holder is not byte[] segment)
+            if (records[i] is not { ValueLength: > 0, Place.Holder: byte[] segment })
             {
                 continue;
             }

@@ -9,33 +9,53 @@ namespace Kv.Actors.Mvcc;
 /// </remarks>
 public readonly struct History
 {
-    internal const int ChunkBits = 10;
-    internal const int ChunkLength = 1 << ChunkBits;
-    private readonly KeyVersion[][] _chunks;
-    private readonly int _start;                               // in the first chunk
+    private const int Mask = HistoryChunk.Length - 1;
 
-    internal History(KeyVersion[][] chunks, int start, int count)
+    private readonly HistoryChunk[] _chunks;
+    private readonly uint _firstNumber;
+    private readonly int _retainedStart;
+    private readonly int _start;
+
+    /// <summary>Creates a view. The number and the positions count from the start of the first chunk.</summary>
+    internal History(HistoryChunk[] chunks, uint firstNumber, int retainedStart, int start, int end)
     {
         _chunks = chunks;
+        _firstNumber = firstNumber;
+        _retainedStart = retainedStart;
         _start = start;
-        Count = count;
+        Count = end - start;
     }
 
     /// <summary>Number of changes.</summary>
     public int Count { get; }
 
+    /// <summary>The changes from the last finished compaction on. The tree refers to them until a later one has finished.</summary>
+    internal History Retained => new(_chunks, _firstNumber, _retainedStart, _retainedStart, _start + Count);
+
     /// <summary>The change at a position, 0 being the oldest held.</summary>
-    public KeyVersion this[int index] => _chunks[(_start + index) >> ChunkBits][(_start + index) & (ChunkLength - 1)];
+    public KeyVersion this[int index] => ChunkOf(index)[(_start + index) & Mask];
+
+    /// <summary>Returns the key of a change without creating an object for it.</summary>
+    internal byte[] KeyAt(int index) => ChunkOf(index).KeyAt((_start + index) & Mask);
+
+    /// <summary>Returns the revision of a change without creating an object for it.</summary>
+    internal Revision RevisionAt(int index) => ChunkOf(index).RevisionAt((_start + index) & Mask);
+
+    /// <summary>Position of the change with a <see cref="HistoryLog"/>'s number. It is negative, but valid, for one that is only retained.</summary>
+    internal int IndexOfNumber(uint number) => unchecked((int)(number - _firstNumber)) - _start;
 
     /// <summary>Position of the first change with a main revision of at least <paramref name="main"/>; <see cref="Count"/> if there is none.</summary>
-    public int IndexOf(long main)
+    public int IndexOf(long main) => IndexOf(new Revision(main, 0));
+
+    /// <summary>Position of the first change at or after a revision; <see cref="Count"/> if there is none.</summary>
+    internal int IndexOf(Revision revision)
     {
         var low = 0;
         var high = Count;
         while (low < high)
         {
             var middle = (low + high) >>> 1;
-            if (this[middle].ModRevision < main)
+            if (RevisionAt(middle) < revision)
             {
                 low = middle + 1;
             }
@@ -59,16 +79,19 @@ public readonly struct History
         var bytes = 0L;
         while (end < Count && end - start < maxRecords && bytes < maxBytes)
         {
-            var main = this[end].ModRevision;
-            while (end < Count && this[end].ModRevision == main)
+            var main = RevisionAt(end).Main;
+            while (end < Count && RevisionAt(end).Main == main)
             {
-                bytes += this[end].Key.Length + this[end].ValueLength;
+                var change = this[end];
+                bytes += change.Key.Length + change.ValueLength;
                 end++;
             }
         }
 
         return new HistorySlice(this, start, end - start);
     }
+
+    private HistoryChunk ChunkOf(int index) => _chunks[(_start + index) >> HistoryChunk.Bits];
 }
 
 /// <summary>A run of whole revisions in order. Any thread may keep it; it holds its chunks in memory.</summary>
@@ -88,7 +111,7 @@ public readonly struct HistorySlice : IReadOnlyList<KeyVersion>
     public int Count { get; }
 
     /// <summary>Main revision to read from next; 0 when the run reaches the end of its root's history.</summary>
-    public long NextRevision => _start + Count < _history.Count ? _history[_start + Count].ModRevision : 0;
+    public long NextRevision => _start + Count < _history.Count ? _history.RevisionAt(_start + Count).Main : 0;
 
     /// <inheritdoc/>
     public KeyVersion this[int index] => _history[_start + index];
@@ -127,65 +150,5 @@ public readonly struct HistorySlice : IReadOnlyList<KeyVersion>
         public readonly void Dispose()
         {
         }
-    }
-}
-
-/// <summary>The writer's side of the history: appends changes, and drops those below a compaction. Views taken earlier keep them.</summary>
-internal sealed class HistoryLog
-{
-    private KeyVersion[][] _chunks = new KeyVersion[4][];
-    private int _start;
-    private int _end;
-
-    internal History View => new(_chunks, _start, _end - _start);
-
-    /// <summary>Revision of the last change that was added, even if it was dropped since; zero without any.</summary>
-    internal Revision Last { get; private set; }
-
-    internal void Add(KeyVersion change)
-    {
-        var chunk = _end >> History.ChunkBits;
-        var offset = _end & (History.ChunkLength - 1);
-        if (offset == 0)
-        {
-            if (chunk == _chunks.Length)
-            {
-                var chunks = new KeyVersion[chunk * 2][];
-                Array.Copy(_chunks, chunks, chunk);
-                _chunks = chunks;
-            }
-
-            _chunks[chunk] = new KeyVersion[History.ChunkLength];
-        }
-
-        _chunks[chunk][offset] = change;
-        _end++;
-        Last = change.Revision;
-    }
-
-    /// <summary>Drops the chunks that lie wholly below <paramref name="main"/>.</summary>
-    internal void DropChunksBelow(long main) => DropBefore((_start + View.IndexOf(main)) & ~(History.ChunkLength - 1));
-
-    /// <summary>Drops every change below <paramref name="main"/>, and keeps no reference to any of them.</summary>
-    internal void DropBelow(long main) => DropBefore(_start + View.IndexOf(main));
-
-    private void DropBefore(int position)
-    {
-        if (position <= _start)
-        {
-            return;
-        }
-
-        var (drop, start) = (position >> History.ChunkBits, position & (History.ChunkLength - 1));
-        var used = (_end + History.ChunkLength - 1) >> History.ChunkBits;
-        var chunks = new KeyVersion[Math.Max(4, used - drop)][];
-        Array.Copy(_chunks, drop, chunks, 0, used - drop);
-        if (start > 0)
-        {
-            chunks[0] = new KeyVersion[History.ChunkLength];   // a copy, because earlier views still read the start of the original
-            Array.Copy(_chunks[drop], start, chunks[0], start, History.ChunkLength - start);
-        }
-
-        (_chunks, _start, _end) = (chunks, start, _end - (drop << History.ChunkBits));
     }
 }

@@ -4,7 +4,7 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Mvcc;
 
-/// <summary>Computes the <see cref="KeyMemory"/> of stored records without loading them, in about two megabytes.</summary>
+/// <summary>Computes the <see cref="KeyMemory"/> of stored records without loading them, in about four megabytes.</summary>
 /// <remarks>Beyond <see cref="MaxSamples"/> keys, it follows only those with the lowest hashes and extrapolates, with an error of about 1 %.</remarks>
 internal sealed class KeyCensus
 {
@@ -39,7 +39,7 @@ internal sealed class KeyCensus
     /// <summary>Counts the next record in revision order.</summary>
     public void Add(ReadOnlySpan<byte> key, int valueLength, LeaseId lease, bool isTombstone)
     {
-        var versionBytes = KeyMemory.OfVersion(key, valueLength, lease);
+        var versionBytes = KeyMemory.OfVersion(lease);
         _versionBytes += versionBytes;
         var hash = unchecked(Crc32C.Compute(key) * 0x9E3779B1);        // a CRC alone is linear, so numbered keys would be sampled unevenly
         if (!IsSampled(hash))
@@ -48,10 +48,11 @@ internal sealed class KeyCensus
         }
 
         ref var sample = ref CollectionsMarshal.GetValueRefOrAddDefault(_samples, hash, out var isKnown);
-        var keyBytes = KeyMemory.OfKey(key.Length, lease);
-        var liveBytes = isTombstone ? 0 : keyBytes + versionBytes;
+        var objectBytes = KeyMemory.OfObject(key, valueLength, lease);
+        var liveBytes = isTombstone ? 0 : KeyMemory.OfKey(key.Length, lease, versions: 1) + objectBytes + versionBytes;
+        var slotBytes = KeyMemory.OfKey(key.Length, lease, sample.Versions + 1) + sample.OldestBytes + objectBytes;
         _sampledLiveBytes += liveBytes - sample.LiveBytes;
-        sample = new Sample(keyBytes + (isKnown ? KeyMemory.ListBytes : 0), liveBytes);
+        sample = new Sample(sample.Versions + 1, isKnown ? sample.OldestBytes : objectBytes, slotBytes, liveBytes);
         if (_samples.Count > MaxSamples)
         {
             DropHalf();
@@ -75,5 +76,5 @@ internal sealed class KeyCensus
         }
     }
 
-    private readonly record struct Sample(long SlotBytes, long LiveBytes);
+    private readonly record struct Sample(int Versions, long OldestBytes, long SlotBytes, long LiveBytes);
 }

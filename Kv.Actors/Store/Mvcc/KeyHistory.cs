@@ -2,52 +2,73 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Mvcc;
 
-/// <summary>All versions of one key that compaction has left, oldest first; at least two when created.</summary>
+/// <summary>All versions of one key that compaction has left; at least two. Index 0 is the oldest.</summary>
 /// <remarks>
-/// The array is shared by the histories of successive roots and only ever appended to; each sees only its own count:
+/// The oldest and the newest are objects. Those between them are packed in the <see cref="History"/>, and an array has their numbers. It is shared by the
+/// histories of successive roots and only ever appended to; each sees only its own count:
 /// <code>
-///  root at 5   count 2 ─┐
-///  root at 8   count 3 ─┴► [ put 2 ][ put 5 ][ delete 8 ][   ]
-///  compacted at 6, root at 8   count 2 ──► [ put 5 ][ delete 8 ]          a new array; older roots keep theirs
+///  root at 8                    put 2   [ put 5 ][       ]   delete 8
+///  root at 9                    put 2   [ put 5 ][ delete 8 ]   put 9
+///  compacted at 6, root at 9    put 5   [ delete 8 ]   put 9             a new array; older roots keep theirs
 /// </code>
 /// A generation is a run of puts up to its tombstone; it needs no structure of its own, as versions carry their create revision.
 /// Immutable to readers. Lookups are O(log versions).
 /// </remarks>
 internal sealed class KeyHistory
 {
-    private readonly KeyVersion[] _versions;
-    private readonly int _count;
+    private readonly uint[] _between;
 
-    internal KeyHistory(KeyVersion first, KeyVersion second)
+    internal KeyHistory(KeyVersion oldest, KeyVersion newest, uint newestNumber)
+        : this(oldest, [], newest, newestNumber, count: 2)
     {
-        _versions = [first, second];
-        _count = 2;
     }
 
-    /// <summary>Creates the history of the first <paramref name="count"/> versions of an array, which it keeps.</summary>
-    internal KeyHistory(KeyVersion[] versions, int count)
+    private KeyHistory(KeyVersion oldest, uint[] between, KeyVersion newest, uint newestNumber, int count)
     {
-        _versions = versions;
-        _count = count;
+        Oldest = oldest;
+        _between = between;
+        Newest = newest;
+        NewestNumber = newestNumber;
+        Count = count;
     }
 
-    internal byte[] Key => _versions[0].Key;
+    internal int Count { get; }
 
-    internal int Count => _count;
+    internal KeyVersion Oldest { get; }
 
-    internal KeyVersion Newest => _versions[_count - 1];
+    internal KeyVersion Newest { get; }
 
-    internal KeyVersion this[int index] => _versions[index];
+    /// <summary>The number of the newest version in the <see cref="HistoryLog"/>.</summary>
+    internal uint NewestNumber { get; }
+
+    internal KeyVersion Get(int index, in History history)
+    {
+        if (index == Count - 1)
+        {
+            return Newest;
+        }
+
+        return index == 0 ? Oldest : history[history.IndexOfNumber(_between[index - 1])];
+    }
 
     /// <summary>Index of the newest version at or before <paramref name="revision"/>; -1 if all are later.</summary>
-    internal int IndexAt(long revision)
+    internal int IndexAt(Revision revision, in History history)
     {
-        var low = 0;
-        var high = _count;
-        while (low < high)
+        if (Newest.Revision <= revision)
         {
-            var middle = (low + high) >>> 1;
-            if (_versions[middle].ModRevision <= revision)
+            return Count - 1;
+        }
+
+        if (Oldest.Revision > revision)
+        {
+            return -1;
+        }
+
+        // The search begins at the start, because a compaction asks again for each version that it has already removed.
+        var (low, high) = (0, Count - 2);
+        for (var middle = 0; low < high; middle = (low + high) >>> 1)
+        {
+            if (history.RevisionAt(history.IndexOfNumber(_between[middle])) <= revision)
             {
                 low = middle + 1;
             }
@@ -57,52 +78,32 @@ internal sealed class KeyHistory
             }
         }
 
-        return low - 1;
-    }
-
-    internal KeyVersion? At(long revision)
-    {
-        var index = IndexAt(revision);
-        return index < 0 ? null : _versions[index];
-    }
-
-    /// <summary>Finds the version with exactly this revision.</summary>
-    internal KeyVersion? Find(Revision revision)
-    {
-        var index = IndexAt(revision.Main);
-        while (index >= 0 && _versions[index].Revision > revision)
-        {
-            index--;
-        }
-
-        return index >= 0 && _versions[index].Revision == revision ? _versions[index] : null;
+        return low;
     }
 
     /// <summary>Appends a version and returns the new history. Call this on the newest history of a key only, as all share one array.</summary>
-    internal KeyHistory With(KeyVersion version)
+    internal KeyHistory With(KeyVersion version, uint number)
     {
-        var versions = _versions;
-        if (_count == versions.Length)
+        var (between, used) = (_between, Count - 2);
+        if (used == between.Length)
         {
-            versions = new KeyVersion[_count * 2];
-            Array.Copy(_versions, versions, _count);
+            Array.Resize(ref between, used + Math.Max(2, used / 4));
         }
 
-        versions[_count] = version;
-        return new KeyHistory(versions, _count + 1);
+        between[used] = NewestNumber;
+        return new KeyHistory(Oldest, between, version, number, Count + 1);
     }
 
-    /// <summary>Returns the slot without its <paramref name="oldest"/> first versions; null when none is left.</summary>
-    internal object? Without(int oldest)
+    /// <summary>Returns the slot without its <paramref name="oldest"/> first versions, at least one; null when none is left.</summary>
+    internal object? Without(int oldest, HistoryLog log)
     {
-        var left = _count - oldest;
+        var left = Count - oldest;
         if (left <= 1)
         {
-            return left == 0 ? null : _versions[oldest];
+            return left == 0 ? null : Newest;
         }
 
-        var versions = new KeyVersion[left];
-        Array.Copy(_versions, oldest, versions, 0, left);
-        return new KeyHistory(versions, left);
+        var between = _between.AsSpan(oldest, left - 2).ToArray();
+        return new KeyHistory(log.Unpack(_between[oldest - 1]), between, Newest, NewestNumber, left);
     }
 }

@@ -9,14 +9,14 @@ namespace Kv.Actors.Mvcc;
 /// </remarks>
 internal static class KeyMemory
 {
-    /// <summary>A <see cref="KeyVersion"/>, and its places in the history and in its key's list.</summary>
-    public const int VersionBytes = 84;
+    /// <summary>A packed version in the history, and its number in its key's list. It takes 26 to 31 bytes, depending on its neighbours.</summary>
+    public const int VersionBytes = 28;
 
-    /// <summary>The <see cref="KeyHistory"/> of a key with several versions.</summary>
-    public const int ListBytes = 56;
+    /// <summary>A <see cref="KeyVersion"/> without a lease.</summary>
+    public const int ObjectBytes = 64;
 
     /// <summary>The most that deleting a key adds until the next compaction.</summary>
-    public const int DeletionBytes = VersionBytes + ListBytes;
+    public const int DeletionBytes = VersionBytes + ObjectBytes + ListBytes;
 
     /// <summary>An upper bound of the memory for each byte of records in a bbolt file.</summary>
     public const int MaxPerStoredByte = 6;
@@ -24,32 +24,59 @@ internal static class KeyMemory
     /// <summary>The header of a key's array and its place in the tree, whose leaves are two thirds full.</summary>
     private const int KeyBytes = 52;
 
+    /// <summary>The part of <see cref="VersionBytes"/> that a key's oldest version does not need, because it is never packed.</summary>
+    private const int RowBytes = 20;
+
+    /// <summary>The <see cref="KeyHistory"/> of a key with several versions.</summary>
+    private const int ListBytes = 48;
+
+    /// <summary>From the third version on: the header of the list's array, and the replaced slots that a leaf still holds.</summary>
+    private const int ArrayBytes = 40;
+
+    /// <summary>The lease of a packed version.</summary>
+    private const int PackedLeaseBytes = 9;
+
     /// <summary>The second object of a version with a lease. A key's place among its lease's keys has the same size.</summary>
     private const int LeasedBytes = 48;
 
     /// <summary>The memory of a decoded JSON record, as a multiple of its size.</summary>
     private const int DecodedFactor = 3;
 
-    public static long OfVersion(KeyVersion record) => OfVersion(record.Key, record.ValueLength, record.Lease);
+    public static long OfVersion(KeyVersion record) => OfVersion(record.Lease);
 
-    public static long OfVersion(ReadOnlySpan<byte> key, int valueLength, LeaseId lease)
+    public static long OfVersion(LeaseId lease) => VersionBytes + (lease.IsNone ? 0 : PackedLeaseBytes);
+
+    /// <summary>Returns the memory of an object in a slot: the oldest or the newest version of a key.</summary>
+    public static long OfObject(ReadOnlySpan<byte> key, int valueLength, LeaseId lease)
     {
         var decoded = IsDecoded(key) ? (long)valueLength * DecodedFactor : 0;
-        return VersionBytes + decoded + (lease.IsNone ? 0 : LeasedBytes);
+        return ObjectBytes + decoded + (lease.IsNone ? 0 : LeasedBytes - PackedLeaseBytes);
     }
 
-    /// <summary>Returns the memory of a key without its versions and their list.</summary>
-    public static int OfKey(int length, LeaseId lease) => KeyBytes + length + (lease.IsNone ? 0 : LeasedBytes);
+    /// <summary>Returns the memory of a key and its list, without any version.</summary>
+    /// <param name="lease">That of the newest version.</param>
+    public static int OfKey(int length, LeaseId lease, int versions)
+    {
+        var listBytes = versions switch
+        {
+            1 => 0,
+            2 => ListBytes,
+            _ => ListBytes + ArrayBytes,
+        };
+        return KeyBytes - RowBytes + length + listBytes + (lease.IsNone ? 0 : LeasedBytes);
+    }
 
-    /// <summary>Returns the memory of a <see cref="KeySlot"/> without its versions.</summary>
-    public static int OfSlot(object slot)
+    /// <summary>Returns the memory of a <see cref="KeySlot"/> and its objects.</summary>
+    public static long OfSlot(object slot)
     {
         var newest = KeySlot.Newest(slot);
-        return OfKey(newest.Key.Length, newest.Lease) + (slot is KeyHistory ? ListBytes : 0);
+        var key = newest.Key;
+        var bytes = OfKey(key.Length, newest.Lease, KeySlot.Count(slot)) + OfObject(key, newest.ValueLength, newest.Lease);
+        return slot is KeyHistory { Oldest: var oldest } ? bytes + OfObject(key, oldest.ValueLength, oldest.Lease) : bytes;
     }
 
     /// <summary>Returns all the memory of a slot that has only a tombstone, and 0 for any other slot.</summary>
-    public static int OfLoneTombstone(object slot) => slot is KeyVersion { IsTombstone: true } ? OfSlot(slot) + VersionBytes : 0;
+    public static long OfLoneTombstone(object slot) => slot is KeyVersion { IsTombstone: true } ? OfSlot(slot) + VersionBytes : 0;
 
     /// <summary>Whether Consul's adapter keeps the key's value in memory as an object.</summary>
     private static bool IsDecoded(ReadOnlySpan<byte> key) => key.StartsWith("consul/"u8)

@@ -2,11 +2,11 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Mvcc;
 
-/// <summary>Groups the records of a checkpoint by key, in key order, so that the tree can be built without a search for each record.</summary>
+/// <summary>Sorts the keys of a checkpoint, so that the tree can be built without a search for each.</summary>
 /// <remarks>
-/// Comparing keys would miss the CPU cache at every step, so the sort works on numbers, with 12 temporary bytes for each record. A record's digit is the next
+/// Comparing keys would miss the CPU cache at every step, so the sort works on numbers, with 12 temporary bytes for each key. A key's digit is the next
 /// seven bytes of its key after the prefix that all keys of the run share, followed by the number of bytes that are left, 8 standing for more than seven.
-/// Records with equal digits have equal keys if that number is below 8, and otherwise form a run that is sorted in the same way:
+/// Keys with equal digits form a run that is sorted in the same way:
 /// <code>
 ///  key                 first digit     second digit
 ///  /pods/a             a······ 1                          all share /pods/
@@ -17,24 +17,23 @@ namespace Kv.Actors.Mvcc;
 internal static class KeyOrder
 {
     private const int DigitBytes = 7;
-    private const int RecordsAtOnce = 128;
+    private const int SlotsAtOnce = 128;
 
-    /// <summary>Enumerates the slot (<see cref="KeySlot"/>) of each key in key order. The versions of a key share one key array afterwards.</summary>
-    /// <param name="records">In revision order.</param>
-    public static IEnumerable<object> Slots(History records)
+    /// <summary>Enumerates slots (<see cref="KeySlot"/>) of different keys in key order.</summary>
+    public static IEnumerable<object> Sort(List<object> slots)
     {
-        if (records.Count == 0)
+        if (slots.Count == 0)
         {
             yield break;
         }
 
-        var order = Enumerable.Range(0, records.Count).ToArray();
-        var digits = GC.AllocateUninitializedArray<ulong>(records.Count);
-        var batch = new KeyVersion[RecordsAtOnce];
+        var order = Enumerable.Range(0, slots.Count).ToArray();
+        var digits = GC.AllocateUninitializedArray<ulong>(slots.Count);
+        var batch = new object[SlotsAtOnce];
 
         // The sorted runs that contain the current position, innermost on top. Recursion could overflow the stack, as keys may be a megabyte long.
         var runs = new Stack<(int End, int Depth)>();
-        runs.Push((order.Length, SortRun(records, order, digits, 0, batch)));
+        runs.Push((order.Length, SortRun(slots, order, digits, 0, batch)));
         var (start, prefetched) = (0, 0);
         while (runs.TryPop(out var run))
         {
@@ -42,8 +41,8 @@ internal static class KeyOrder
             {
                 if (start >= prefetched)
                 {
-                    prefetched = start + RecordsAtOnce;
-                    Prefetch(records, order.AsSpan(start), batch);
+                    prefetched = start + SlotsAtOnce;
+                    Prefetch(slots, order.AsSpan(start), batch);
                 }
 
                 var end = start + 1;
@@ -52,44 +51,44 @@ internal static class KeyOrder
                     end++;
                 }
 
-                if (end - start > 1 && (byte)digits[start] > DigitBytes)
+                if (end - start > 1)
                 {
                     runs.Push(run);
-                    run = (end, SortRun(records, order.AsSpan(start..end), digits.AsSpan(start..end), run.Depth, batch));
+                    run = (end, SortRun(slots, order.AsSpan(start..end), digits.AsSpan(start..end), run.Depth, batch));
                     continue;
                 }
 
-                yield return end - start == 1 ? records[order[start]] : HistoryOf(records, order.AsSpan(start..end));
+                yield return slots[order[start]];
                 start = end;
             }
         }
     }
 
-    /// <summary>Sorts records whose keys agree in the first <paramref name="depth"/> bytes by their next digit.</summary>
+    /// <summary>Sorts slots whose keys agree in the first <paramref name="depth"/> bytes by their next digit.</summary>
     /// <returns>The number of bytes in which the keys with equal digits agree.</returns>
-    private static int SortRun(History records, Span<int> order, Span<ulong> digits, int depth, Span<KeyVersion> batch)
+    private static int SortRun(List<object> slots, Span<int> order, Span<ulong> digits, int depth, Span<object> batch)
     {
-        var isScattered = depth > 0;                           // the first run is in the order in which the records were allocated
-        var shared = records[order[0]].Key.AsSpan(depth);
+        var isScattered = depth > 0;                           // the first run is in the order in which the slots were allocated
+        var shared = KeySlot.Key(slots[order[0]]).AsSpan(depth);
         for (var i = 0; i < order.Length && !shared.IsEmpty; i++)
         {
-            if (isScattered && i % RecordsAtOnce == 0)
+            if (isScattered && i % SlotsAtOnce == 0)
             {
-                Prefetch(records, order[i..], batch);
+                Prefetch(slots, order[i..], batch);
             }
 
-            shared = shared[..shared.CommonPrefixLength(records[order[i]].Key.AsSpan(depth))];
+            shared = shared[..shared.CommonPrefixLength(KeySlot.Key(slots[order[i]]).AsSpan(depth))];
         }
 
         depth += shared.Length;
         for (var i = 0; i < order.Length; i++)
         {
-            if (isScattered && i % RecordsAtOnce == 0)
+            if (isScattered && i % SlotsAtOnce == 0)
             {
-                Prefetch(records, order[i..], batch);
+                Prefetch(slots, order[i..], batch);
             }
 
-            var rest = records[order[i]].Key.AsSpan(depth);
+            var rest = KeySlot.Key(slots[order[i]]).AsSpan(depth);
             digits[i] = (KeyComparer.PrefixOf(rest) & ~0xFFUL) | (uint)Math.Min(rest.Length, DigitBytes + 1);
         }
 
@@ -97,31 +96,18 @@ internal static class KeyOrder
         return depth + DigitBytes;
     }
 
-    private static KeyHistory HistoryOf(History records, Span<int> positions)
-    {
-        positions.Sort();
-        var versions = new KeyVersion[positions.Length];
-        for (var i = 0; i < versions.Length; i++)
-        {
-            versions[i] = records[positions[i]];
-            versions[i].ShareKey(versions[0].Key);
-        }
-
-        return new KeyHistory(versions, versions.Length);
-    }
-
-    /// <summary>Loads the next few records and their keys into the CPU cache, in short loops that wait for many cache misses at once.</summary>
-    private static void Prefetch(History records, ReadOnlySpan<int> positions, Span<KeyVersion> batch)
+    /// <summary>Loads the next few slots and their keys into the CPU cache, in short loops that wait for many cache misses at once.</summary>
+    private static void Prefetch(List<object> slots, ReadOnlySpan<int> positions, Span<object> batch)
     {
         batch = batch[..Math.Min(batch.Length, positions.Length)];
         for (var i = 0; i < batch.Length; i++)
         {
-            batch[i] = records[positions[i]];
+            batch[i] = slots[positions[i]];
         }
 
-        foreach (var record in batch)
+        foreach (var slot in batch)
         {
-            _ = Volatile.Read(ref record.Key[0]);
+            _ = Volatile.Read(ref KeySlot.Key(slot)[0]);
         }
     }
 }

@@ -22,7 +22,7 @@ internal sealed record KeySlice(KeyRange Range, long Revision, uint Hash, int Ke
     /// <param name="revision">A revision that can be read.</param>
     /// <param name="maxKeys">The slice ends once it has this many keys; at least 1.</param>
     /// <param name="maxBytes">The slice also ends once it has this many bytes of keys and values.</param>
-    internal static KeySlice Take(KeyNode tree, KeyRange within, long revision, int maxKeys, long maxBytes)
+    internal static KeySlice Take(KeyNode tree, History history, KeyRange within, long revision, int maxKeys, long maxBytes)
     {
         Span<byte> fields = stackalloc byte[FieldBytes];
         var (hash, keys, bytes) = (0u, 0, 0L);
@@ -36,7 +36,7 @@ internal sealed record KeySlice(KeyRange Range, long Revision, uint Hash, int Ke
             }
 
             keys++;
-            if (KeySlot.LiveAt(slot, revision) is not { } live)
+            if (KeySlot.LiveAt(slot, revision, history) is not { } live)
             {
                 continue;
             }

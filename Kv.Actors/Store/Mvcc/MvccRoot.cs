@@ -61,7 +61,7 @@ public sealed class MvccRoot : IKvReader
     public long Count(KeyRange range) => RangeReader.CountLive(_tree, range);
 
     /// <summary>Sums the sizes of the records in a range that a compaction to a revision would keep. O(records).</summary>
-    internal long BytesAfterCompaction(KeyRange range, long revision) => MvccStore.BytesIn(_tree, range, revision);
+    internal long BytesAfterCompaction(KeyRange range, long revision) => MvccStore.BytesIn(_tree, History, range, revision);
 
     /// <summary>Enumerates the versions of a key that compactions leave, the newest first. Deletions are among them.</summary>
     /// <param name="before">Only versions of earlier main revisions.</param>
@@ -72,7 +72,7 @@ public sealed class MvccRoot : IKvReader
             yield break;
         }
 
-        for (var version = KeySlot.Newest(slot); version is not null; version = KeySlot.At(slot, version.ModRevision - 1))
+        for (var version = KeySlot.Newest(slot); version is not null; version = KeySlot.At(slot, version.ModRevision - 1, History))
         {
             var isOldest = version.ModRevision <= CompactRevision;             // hides the compaction's progress
             if (version.ModRevision < before && (!isOldest || MvccStore.IsKept(version, CompactRevision)))
@@ -138,7 +138,7 @@ public sealed class MvccRoot : IKvReader
             return null;
         }
 
-        return KeySlot.LiveAt(slot, before);
+        return KeySlot.LiveAt(slot, before, History);
     }
 
     /// <summary>Hashes the live keys at the start of a range at a revision: see <see cref="KeySlice.Take"/>. The errors are those of a range.</summary>
@@ -159,7 +159,7 @@ public sealed class MvccRoot : IKvReader
             return KvError.FutureRev;
         }
 
-        return KeySlice.Take(_tree, within, revision, maxKeys, maxBytes);
+        return KeySlice.Take(_tree, History, within, revision, maxKeys, maxBytes);
     }
 
     /// <summary>Reads changes from main revision <paramref name="from"/> on. See <see cref="Mvcc.History.Read"/>.</summary>
@@ -186,41 +186,32 @@ public sealed class MvccRoot : IKvReader
 
     /// <summary>Collects the stored records with a revision above <paramref name="after"/>, in revision order.</summary>
     /// <remarks>
-    /// Stored records are those that <see cref="Stats"/> counts, including those that an unfinished compaction has yet to remove. O(result) unless
+    /// Stored records are those that <see cref="Stats"/> counts, including those that an unfinished compaction has yet to remove. O(log n) unless
     /// <paramref name="after"/> is below the compact revision, which takes a scan of all keys and a sort.
     /// </remarks>
-    internal IReadOnlyList<KeyVersion> StoredAfter(Revision after)
+    internal RecordList StoredAfter(Revision after)
     {
-        var history = History;
-        var scans = after.Main < CompactRevision;
-        var start = history.IndexOf(scans ? CompactRevision + 1 : after.Main);
-        var records = new List<KeyVersion>(after == default ? (int)Stats.Records : history.Count - start);
-        if (scans)
+        var history = History.Retained;
+        var records = new RecordList(history, after.Main < FinishedCompactRevision ? StoredBeforeHistory(after) : []);
+        var next = history.IndexOf(new Revision(after.Main, after.Sub + 1));
+        for (var end = history.IndexOf(CompactRevision + 1); next < end; next++)
         {
-            AddStoredUpToCompaction(after, records);
-            RevisionOrder.Sort(CollectionsMarshal.AsSpan(records));
-        }
-
-        for (var i = start; i < history.Count; i++)
-        {
-            // A transaction may change a key twice, and a compaction at its revision removes the first change.
-            var change = history[i];
-            if (change.Revision > after && (change.ModRevision > CompactRevision || FindRecord(change.Key, change.Revision) is not null))
+            if (KeyTree.Find(_tree, history.KeyAt(next)) is { } slot && KeySlot.Oldest(slot).Revision <= history.RevisionAt(next))
             {
-                records.Add(change);
+                records.AddPositions(next, count: 1);
             }
         }
 
+        records.AddPositions(next, history.Count - next);
         return records;
     }
 
     /// <summary>Finds a stored record (see <see cref="StoredAfter"/>); null if there is none. O(log n).</summary>
-    internal KeyVersion? FindRecord(ReadOnlySpan<byte> key, Revision revision) => KeyTree.Find(_tree, key) switch
+    internal KeyVersion? FindRecord(ReadOnlySpan<byte> key, Revision revision)
     {
-        KeyVersion only when only.Revision == revision => only,
-        KeyHistory versions => versions.Find(revision),
-        _ => null,
-    };
+        var record = KeyTree.Find(_tree, key) is { } slot ? KeySlot.At(slot, revision, History) : null;
+        return record?.Revision == revision ? record : null;
+    }
 
     /// <summary>Enumerates the keys of a range that were live at a revision, in key order. The revision must not be compacted.</summary>
     internal IEnumerable<KeyVersion> LiveAt(KeyRange range, long revision)
@@ -228,7 +219,7 @@ public sealed class MvccRoot : IKvReader
         var cursor = new KeyCursor(_tree, range);
         while (cursor.MoveNext())
         {
-            if (KeySlot.LiveAt(cursor.Slot, revision) is { } version)
+            if (KeySlot.LiveAt(cursor.Slot, revision, History) is { } version)
             {
                 yield return version;
             }
@@ -261,9 +252,9 @@ public sealed class MvccRoot : IKvReader
         var cursor = new KeyCursor(_tree, KeyRange.All);
         while (cursor.MoveNext())
         {
-            if (KeySlot.At(cursor.Slot, CompactRevision) is { } newest
+            if (KeySlot.At(cursor.Slot, CompactRevision, History) is { } newest
                 && MvccStore.IsKept(newest, CompactRevision)
-                && (liveAt is not { } revision || ReferenceEquals(KeySlot.LiveAt(cursor.Slot, revision), newest)))
+                && (liveAt is not { } revision || newest.Equals(KeySlot.LiveAt(cursor.Slot, revision, History))))
             {
                 kept.Add(newest);
             }
@@ -279,7 +270,7 @@ public sealed class MvccRoot : IKvReader
         var cursor = new KeyCursor(_tree, KeyRange.All);
         while (cursor.MoveNext())
         {
-            if (KeySlot.LiveAt(cursor.Slot, revision) is not null)
+            if (KeySlot.LiveAt(cursor.Slot, revision, History) is not null)
             {
                 return true;
             }
@@ -288,22 +279,23 @@ public sealed class MvccRoot : IKvReader
         return false;
     }
 
-    private void AddStoredUpToCompaction(Revision after, List<KeyVersion> records)
+    /// <summary>Collects the records that only the tree has: at most the oldest version of each key.</summary>
+    private List<KeyVersion> StoredBeforeHistory(Revision after)
     {
+        var history = History.Retained;
+        var end = history.Count > 0 ? history.RevisionAt(0) : KeySlot.EndOf(CurrentRevision);
+        var records = new List<KeyVersion>(after == default ? _tree.Live : 0);
         var cursor = new KeyCursor(_tree, KeyRange.All);
         while (cursor.MoveNext())
         {
-            if (cursor.Slot is KeyHistory versions)
+            var oldest = KeySlot.Oldest(cursor.Slot);
+            if (oldest.Revision > after && oldest.Revision < end)
             {
-                for (var i = versions.IndexAt(CompactRevision); i >= 0 && versions[i].Revision > after; i--)
-                {
-                    records.Add(versions[i]);
-                }
-            }
-            else if (KeySlot.At(cursor.Slot, CompactRevision) is { } only && only.Revision > after)
-            {
-                records.Add(only);
+                records.Add(oldest);
             }
         }
+
+        RevisionOrder.Sort(CollectionsMarshal.AsSpan(records));
+        return records;
     }
 }

@@ -10,23 +10,15 @@ public sealed partial class MvccStore
 
     /// <summary>Sums the sizes of the records in a range. O(records).</summary>
     /// <param name="compactedTo">Leaves out the records that a compaction to this revision would remove.</param>
-    internal static long BytesIn(KeyNode tree, KeyRange range, long compactedTo)
+    internal static long BytesIn(KeyNode tree, History history, KeyRange range, long compactedTo)
     {
         var bytes = 0L;
         var cursor = new KeyCursor(tree, range);
         while (cursor.MoveNext())
         {
-            var removed = Superseded(cursor.Slot, compactedTo);
-            if (cursor.Slot is KeyHistory versions)
+            for (var i = Superseded(cursor.Slot, compactedTo, history); i < KeySlot.Count(cursor.Slot); i++)
             {
-                for (var i = removed; i < versions.Count; i++)
-                {
-                    bytes += KvWire.BoltBytes(versions[i]);
-                }
-            }
-            else if (removed == 0)
-            {
-                bytes += KvWire.BoltBytes(KeySlot.Newest(cursor.Slot));
+                bytes += KvWire.BoltBytes(KeySlot.Get(cursor.Slot, i, history));
             }
         }
 
@@ -39,7 +31,7 @@ public sealed partial class MvccStore
         var account = new KeyAccount(ranges);
         foreach (var range in ranges)
         {
-            account.Add(BytesIn(_tree.Root, range, compactedTo: 0), MemoryIn(range));
+            account.Add(BytesIn(_tree.Root, _history.View, range, compactedTo: 0), MemoryIn(range));
         }
 
         return account;
@@ -65,13 +57,10 @@ public sealed partial class MvccStore
         var cursor = new KeyCursor(_tree.Root, range);
         while (cursor.MoveNext())
         {
-            bytes += KeyMemory.OfSlot(cursor.Slot) + KeyMemory.OfVersion(KeySlot.Newest(cursor.Slot));
-            if (cursor.Slot is KeyHistory versions)
+            bytes += KeyMemory.OfSlot(cursor.Slot);
+            for (var i = 0; i < KeySlot.Count(cursor.Slot); i++)
             {
-                for (var i = 0; i < versions.Count - 1; i++)
-                {
-                    bytes += KeyMemory.OfVersion(versions[i]);
-                }
+                bytes += KeyMemory.OfVersion(KeySlot.Get(cursor.Slot, i, _history.View));
             }
         }
 

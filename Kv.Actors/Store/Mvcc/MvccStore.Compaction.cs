@@ -23,7 +23,7 @@ public sealed partial class MvccStore
     /// <summary>Revision of the last compaction whose records are all removed; -1 if there is none. Physical compactions wait for it.</summary>
     public long FinishedCompactRevision => _finishedCompact;
 
-    /// <summary>Records a compaction: reads below <paramref name="revision"/> fail from here on. O(history chunks).</summary>
+    /// <summary>Records a compaction: reads below <paramref name="revision"/> fail from here on. O(log n).</summary>
     /// <remarks>
     /// <see cref="CompactStep"/> removes the superseded versions. It visits only the keys changed since the last compaction, because no other key can have any.
     /// <code>
@@ -49,7 +49,7 @@ public sealed partial class MvccStore
         var history = _history.View;
         _jobs.Enqueue(new CompactJob(history, history.IndexOf(_compact), history.IndexOf(revision + 1), revision));
         _compact = revision;
-        _history.DropChunksBelow(revision);                    // the rest stays until the job ends, for readers that keep up (ChangeReader)
+        _history.HideChunksBelow(revision);                    // the rest stays until the job ends, for readers that keep up (ChangeReader)
         _changed = true;
         return KvError.None;
     }
@@ -71,13 +71,13 @@ public sealed partial class MvccStore
         {
             while (records > 0 && job.Next < job.End)
             {
-                records -= 1 + Trim(job.History[job.Next++].Key, job.Revision);
+                records -= 1 + Trim(job.History.KeyAt(job.Next++), job.Revision);
             }
 
             if (job.Next == job.End)
             {
                 _jobs.Dequeue();
-                _history.DropBelow(job.Revision);
+                DropHistoryBelow(job.Revision);
                 _finishedCompact = job.Revision;
                 _changed = true;
             }
@@ -95,7 +95,7 @@ public sealed partial class MvccStore
             return 0;
         }
 
-        var superseded = Superseded(slot, revision);
+        var superseded = Superseded(slot, revision, _history.View);
         if (superseded == 0)
         {
             return 0;
@@ -126,19 +126,24 @@ public sealed partial class MvccStore
             return slot;
         }
 
-        if (slot is KeyVersion only)
-        {
-            NoteRemoval(only);
-            return null;
-        }
-
-        var history = (KeyHistory)slot;
+        var history = _history.View;
         for (var i = 0; i < count; i++)
         {
-            NoteRemoval(history[i]);
+            NoteRemoval(KeySlot.Get(slot, i, history));
         }
 
-        return history.Without(count);
+        return (slot as KeyHistory)?.Without(count, _history);
+    }
+
+    private void DropHistoryBelow(long revision)
+    {
+        var stale = _history.DropBelow(revision);
+        var history = _history.View.Retained;
+        for (var i = 0; i < stale; i++)
+        {
+            _tree.Open(history.KeyAt(i));
+            _tree.Unshare();                                   // a replaced slot would keep the dropped chunk, and through it the files of removed values
+        }
     }
 
     private void NoteRemoval(KeyVersion record)
@@ -162,21 +167,21 @@ public sealed partial class MvccStore
 
     /// <summary>Counts the oldest versions that a compaction at <paramref name="revision"/> removes.</summary>
     /// <remarks>It keeps all versions above the revision, and the newest at or below it if that is a put, or a tombstone exactly at the revision.</remarks>
-    private static int Superseded(object slot, long revision)
+    private static int Superseded(object slot, long revision, in History history)
     {
         if (slot is KeyVersion only)
         {
             return IsKept(only, revision) ? 0 : 1;
         }
 
-        var history = (KeyHistory)slot;
-        var index = history.IndexAt(revision);
+        var versions = (KeyHistory)slot;
+        var index = versions.IndexAt(KeySlot.EndOf(revision), history);
         if (index < 0)
         {
             return 0;
         }
 
-        return IsKept(history[index], revision) ? index : index + 1;
+        return IsKept(versions.Get(index, history), revision) ? index : index + 1;
     }
 
     /// <summary>Whether the newest version at or below a compaction's revision outlives it.</summary>

@@ -37,7 +37,7 @@ public sealed partial class MvccStore
 
         /// <inheritdoc/>
         public Outcome<RangeResult> Range(in RangeQuery query) =>
-            RangeReader.Read(_store._tree.Root, CurrentRevision, _store._compact, query);
+            RangeReader.Read(_store._tree.Root, CurrentRevision, _store._compact, query, _store._history.View);
 
         /// <inheritdoc/>
         public KeyVersion? Find(KeyRange range, Func<KeyVersion, bool> test) => RangeReader.Find(_store._tree.Root, range, test);

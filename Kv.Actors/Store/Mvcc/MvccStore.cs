@@ -152,11 +152,6 @@ public sealed partial class MvccStore
         }
 
         Take(record);
-        if (_loadedKeys is not null || !record.IsCreate)       // until then, all keys differ
-        {
-            _loadedKeys ??= new LoadedKeys();
-            _loadedKeys.Share(_history.View);
-        }
     }
 
     /// <summary>
@@ -203,12 +198,16 @@ public sealed partial class MvccStore
             return;
         }
 
-        if (!IsRestoring)
+        if (IsRestoring)
+        {
+            _loadedKeys ??= new LoadedKeys();
+            _loadedKeys.Add(record, _history);
+        }
+        else
         {
             Append(record);
         }
 
-        _history.Add(record);
         Count(record, 1);
     }
 
@@ -217,34 +216,35 @@ public sealed partial class MvccStore
     /// <returns>The published root. Its revision is the last record's or the compaction's, whichever is later.</returns>
     public MvccRoot EndRestore(long compactRevision)
     {
+        var slots = _loadedKeys?.Slots ?? [];
         _loadedKeys = null;
-        var all = _history.View;
         _current = Math.Max(Math.Max(1, _current), Math.Max(LastRecord.Main, compactRevision));
         (_compact, _finishedCompact) = (compactRevision, compactRevision);
         if (IsRestoring)
         {
-            _tree = BuildTree(all, compactRevision);
+            _tree = BuildTree(slots, compactRevision);
         }
         else
         {
+            var all = _history.View;
             for (var (i, end) = (0, all.IndexOf(compactRevision + 1)); i < end; i++)
             {
-                Trim(all[i].Key, compactRevision);
+                Trim(all.KeyAt(i), compactRevision);
             }
         }
 
-        _history.DropBelow(compactRevision);
+        DropHistoryBelow(compactRevision);
         IsRestoring = false;
         _changed = true;
         return Publish();
     }
 
-    private KeyTree BuildTree(History records, long compactRevision)
+    private KeyTree BuildTree(List<object> slots, long compactRevision)
     {
         var builder = new KeyTreeBuilder();
-        foreach (var slot in KeyOrder.Slots(records))
+        foreach (var slot in KeyOrder.Sort(slots))
         {
-            if (RemoveOldest(slot, Superseded(slot, compactRevision)) is { } left)
+            if (RemoveOldest(slot, Superseded(slot, compactRevision, _history.View)) is { } left)
             {
                 builder.Add(left);
                 CountSlot(KeySlot.Key(left), before: null, left);
@@ -265,7 +265,7 @@ public sealed partial class MvccStore
         if (slot is null)
         {
             var first = new KeyVersion(key, place, mod, mod.Main, 1, lease);
-            Insert(first);
+            Extend(slot, first);
             Note(first);
             return null;
         }
@@ -289,38 +289,36 @@ public sealed partial class MvccStore
         Note(tombstone);
     }
 
-    /// <summary>Adds a copied record to the tree.</summary>
+    /// <summary>Adds a copied record to tree and history.</summary>
     private void Append(KeyVersion record)
     {
-        if (_tree.Open(record.Key) is { } slot)
+        var slot = _tree.Open(record.Key);
+        if (slot is not null)
         {
             record.ShareKey(KeySlot.Key(slot));
-            Extend(slot, record);
+        }
+
+        Extend(slot, record);
+    }
+
+    /// <summary>Adds a version to the history, and to the slot that the tree has opened; null if it has not found the key.</summary>
+    private void Extend(object? slot, KeyVersion version)
+    {
+        var extended = _history.Add(slot, version);
+        if (slot is null)
+        {
+            _tree.Insert(extended, !version.IsTombstone);
         }
         else
         {
-            Insert(record);
+            _tree.Replace(extended, !version.IsTombstone);
         }
-    }
 
-    /// <summary>Adds the first version of the key that the tree has opened.</summary>
-    private void Insert(KeyVersion first)
-    {
-        _tree.Insert(first, !first.IsTombstone);
-        CountSlot(first.Key, before: null, first);
-    }
-
-    /// <summary>Adds a version to the slot that the tree has opened.</summary>
-    private void Extend(object slot, KeyVersion version)
-    {
-        var extended = KeySlot.With(slot, version);
-        _tree.Replace(extended, !version.IsTombstone);
         CountSlot(version.Key, slot, extended);
     }
 
     private void Note(KeyVersion change)
     {
-        _history.Add(change);
         _fresh.Add(change);
         Count(change, 1);
         _changed = true;

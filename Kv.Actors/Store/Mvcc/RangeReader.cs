@@ -13,8 +13,8 @@ internal static class RangeReader
     /// <summary>About how many keys a scan visits in the time of one lookup.</summary>
     private const int KeysPerLookup = 32;
 
-    /// <summary>Executes a query. <paramref name="history"/> has the tree's changes; it is null inside a transaction that writes.</summary>
-    internal static Outcome<RangeResult> Read(KeyNode root, long current, long compact, in RangeQuery query, History? history = null)
+    /// <summary>Executes a query. <paramref name="history"/> has the tree's changes.</summary>
+    internal static Outcome<RangeResult> Read(KeyNode root, long current, long compact, in RangeQuery query, in History history)
     {
         var revision = query.Revision <= 0 ? current : query.Revision;
         if (revision > current)
@@ -29,7 +29,7 @@ internal static class RangeReader
 
         if (query.Keys.IsSingle)
         {
-            return ReadOne(root, current, revision, query);
+            return ReadOne(root, current, revision, query, history);
         }
 
         if (query.CountOnly)
@@ -56,7 +56,7 @@ internal static class RangeReader
         }
         else
         {
-            (kvs, length) = TakeAt(root, query.Keys, revision, want);
+            (kvs, length) = TakeAt(root, query.Keys, revision, want, history);
             count = length < want ? length : CountAt(root, query.Keys, revision, history);
         }
 
@@ -112,23 +112,20 @@ internal static class RangeReader
     }
 
     /// <summary>Counts the live keys of a range at a revision. At most O(keys).</summary>
-    private static long CountAt(KeyNode root, KeyRange range, long revision, History? history)
+    private static long CountAt(KeyNode root, KeyRange range, long revision, in History history)
     {
-        if (history is { } changes)
+        var live = CountLive(root, range);
+        var laterChanges = history.Count - history.IndexOf(revision + 1);
+        if (laterChanges <= live / KeysPerLookup)
         {
-            var live = CountLive(root, range);
-            var laterChanges = changes.Count - changes.IndexOf(revision + 1);
-            if (laterChanges <= live / KeysPerLookup)
-            {
-                return live - GrowthSince(root, range, revision, changes);
-            }
+            return live - GrowthSince(root, range, revision, history);
         }
 
         var count = 0L;
         var cursor = new KeyCursor(root, range);
         while (cursor.MoveNext())
         {
-            if (KeySlot.LiveAt(cursor.Slot, revision) is not null)
+            if (KeySlot.LiveAt(cursor.Slot, revision, history) is not null)
             {
                 count++;
             }
@@ -153,7 +150,7 @@ internal static class RangeReader
             if (KeySlot.Newest(slot).Revision == change.Revision)
             {
                 growth += change.IsTombstone ? 0 : 1;
-                growth -= KeySlot.LiveAt(slot, revision) is null ? 0 : 1;
+                growth -= KeySlot.LiveAt(slot, revision, changes) is null ? 0 : 1;
             }
         }
 
@@ -189,10 +186,10 @@ internal static class RangeReader
         return looked;
     }
 
-    private static RangeResult ReadOne(KeyNode root, long current, long revision, in RangeQuery query)
+    private static RangeResult ReadOne(KeyNode root, long current, long revision, in RangeQuery query, in History history)
     {
         var slot = KeyTree.Find(root, query.Keys.Key);
-        var found = slot is null ? null : KeySlot.LiveAt(slot, revision);
+        var found = slot is null ? null : KeySlot.LiveAt(slot, revision, history);
         if (found is null)
         {
             return new RangeResult([], 0, 0, more: false, current);
@@ -248,14 +245,14 @@ internal static class RangeReader
         return length;
     }
 
-    private static (KeyVersion[] Kvs, int Length) TakeAt(KeyNode root, KeyRange range, long revision, long want)
+    private static (KeyVersion[] Kvs, int Length) TakeAt(KeyNode root, KeyRange range, long revision, long want, in History history)
     {
         var kvs = new KeyVersion[16];
         var length = 0;
         var cursor = new KeyCursor(root, range);
         while (length < want && cursor.MoveNext())
         {
-            if (KeySlot.LiveAt(cursor.Slot, revision) is not { } version)
+            if (KeySlot.LiveAt(cursor.Slot, revision, history) is not { } version)
             {
                 continue;
             }

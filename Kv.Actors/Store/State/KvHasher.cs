@@ -60,7 +60,7 @@ public static class KvHasher
 
     private static bool HasDeleteAt(History history, long revision)
     {
-        for (var i = history.IndexOf(revision); i < history.Count && history[i].ModRevision == revision; i++)
+        for (var i = history.IndexOf(revision); i < history.Count && history.RevisionAt(i).Main == revision; i++)
         {
             if (history[i].IsTombstone)
             {
@@ -84,7 +84,7 @@ public static class KvHasher
         }
 
         var history = root.History;
-        for (var i = history.IndexOf(root.CompactRevision + 1); i < history.Count && history[i].ModRevision <= at; i++)
+        for (var i = history.IndexOf(root.CompactRevision + 1); i < history.Count && history.RevisionAt(i).Main <= at; i++)
         {
             crc = Feed(crc, history[i], ref buffer);
         }

@@ -59,7 +59,7 @@ public sealed class BulkLoadTests
         Assert.Equal(Live(expected), Live(actual));
         foreach (var record in stored)
         {
-            Assert.Same(record, actual.FindRecord(record.Key, record.Revision));
+            Assert.Equal(record, actual.FindRecord(record.Key, record.Revision));
             var from = new KeyRange(record.Key, [0]);
             Assert.True(expected.Count(from) == actual.Count(from));
         }

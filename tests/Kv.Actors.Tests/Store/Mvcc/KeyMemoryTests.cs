@@ -69,6 +69,35 @@ public sealed class KeyMemoryTests
         Assert.InRange((double)root.Stats.KeyMemoryBytes / new ObjectGraph().Measure(root, leases), 0.9, 1.1);
     }
 
+    /// <summary>etcd 3.5 takes about 55 bytes.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_old_version_takes_less_than_32_bytes(bool isRestored)
+    {
+        var (fewer, more) = (Measure(versions: 20), Measure(versions: 60));
+
+        Assert.InRange((more - fewer) / (512 * 40), 1, 31);
+
+        long Measure(int versions)
+        {
+            var store = new MvccStore();
+            if (isRestored)
+            {
+                return new ObjectGraph().Measure(store.Restore(Records(keys: 512, versions), compactRevision: -1));
+            }
+
+            foreach (var record in Records(keys: 512, versions))
+            {
+                var txn = store.BeginTxn();
+                txn.Put(record.Key, default, LeaseId.None);
+                txn.End();
+            }
+
+            return new ObjectGraph().Measure(store.Publish());
+        }
+    }
+
     [Fact]
     public void Versions_share_their_key_while_they_are_loaded()
     {

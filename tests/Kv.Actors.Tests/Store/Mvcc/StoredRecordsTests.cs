@@ -34,7 +34,7 @@ public sealed class StoredRecordsTests
             foreach (var record in before)
             {
                 var isGone = gone.TryGetValue(record.Revision, out var bytes);
-                Assert.Same(isGone ? null : record, later.FindRecord(record.Key, record.Revision));
+                Assert.Equal(isGone ? null : record, later.FindRecord(record.Key, record.Revision));
                 Assert.Equal(isGone ? KvWire.BoltBytes(record) : 0, bytes);
             }
 

@@ -1,0 +1,167 @@
+using System.Buffers;
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Mvcc;
+
+/// <summary>Consecutive changes of the history. Once it is full, it packs those to which the tree does not refer. One writer, any number of readers.</summary>
+/// <remarks>
+/// <code>
+///  change    a, first   a, superseded   b, first   a, newest
+///  entry     object     a's bytes       object     object
+///  row       none       0               none       1, in use once it is superseded
+/// </code>
+/// A read of a packed change creates an object, which asks the chunk for the place of its value. So does the original object.
+/// </remarks>
+internal sealed class HistoryChunk : ValueTable
+{
+    public const int Bits = 10, Length = 1 << Bits;
+
+    private const int WordBits = 64;
+
+    private readonly Lock _gate = new();                       // for the places, and for changing the kind of an entry
+    private readonly object[] _entries = new object[Length];   // a KeyVersion, or the key of a packed change
+    private readonly ulong[] _hasRow = new ulong[Length / WordBits];
+    private List<int>? _waiting = [];                          // the changes to pack when the chunk is full; null from then on
+    private PackedFields? _fields;
+    private PackedPlaces? _places;
+
+    /// <summary>Whether it has packed any change.</summary>
+    public bool HasPacked => _fields is not null;
+
+    public KeyVersion this[int index]
+    {
+        get
+        {
+            var entry = Volatile.Read(ref _entries[index]);
+            return entry as KeyVersion ?? new KeyVersion(Unsafe.As<byte[]>(entry), _fields![RowOf(index)], this, index);
+        }
+    }
+
+    public byte[] KeyAt(int index)
+    {
+        var entry = Volatile.Read(ref _entries[index]);
+        return entry is KeyVersion change ? change.Key : Unsafe.As<byte[]>(entry);
+    }
+
+    public Revision RevisionAt(int index) => Volatile.Read(ref _entries[index]) is KeyVersion change ? change.Revision : _fields!.RevisionOf(RowOf(index));
+
+    /// <summary>Sets the next change.</summary>
+    /// <param name="canBePacked">False for a change that stays an object, and needs no row.</param>
+    public void Add(int index, KeyVersion change, bool canBePacked)
+    {
+        _entries[index] = change;
+        _hasRow[index / WordBits] |= canBePacked ? BitOf(index) : 0;
+        if (index == Length - 1)
+        {
+            var waiting = _waiting!;
+            _waiting = null;
+            waiting.ForEach(Pack);
+        }
+    }
+
+    /// <summary>Gives up the object of a change, now or when the chunk is full.</summary>
+    public void Pack(int index)
+    {
+        if ((_hasRow[index / WordBits] & BitOf(index)) == 0)
+        {
+            return;
+        }
+
+        if (_waiting is not null)
+        {
+            _waiting.Add(index);
+            return;
+        }
+
+        var places = _places ?? CreateRows();
+        var change = (KeyVersion)_entries[index];
+        using var locked = _gate.EnterScope();
+        if (change.TryHandOver(this, index, out var place))
+        {
+            places.Add(RowOf(index), place.Holder, place.Offset);
+            Volatile.Write(ref _entries[index], change.Key);
+        }
+    }
+
+    /// <summary>Returns a change as an object that knows the place of its value, and so can outlive the chunk.</summary>
+    public KeyVersion Unpack(int index)
+    {
+        if (_entries[index] is KeyVersion whole)
+        {
+            _waiting?.Remove(index);
+            return whole;
+        }
+
+        var row = RowOf(index);
+        using var locked = _gate.EnterScope();
+        var (holder, offset) = _places![row];
+        var change = new KeyVersion(KeyAt(index), _fields![row], holder, offset);
+        Volatile.Write(ref _entries[index], change);
+        _places.Remove(row);
+        return change;
+    }
+
+    /// <inheritdoc/>
+    internal override (object Holder, long Offset) PlaceOf(int index)
+    {
+        lock (_gate)
+        {
+            if (_entries[index] is not KeyVersion)
+            {
+                var (holder, offset) = _places![RowOf(index)];
+                return (holder, ValuePlace.StartOf(holder) + offset);
+            }
+        }
+
+        return this[index].Place;                              // it was unpacked, which is final
+    }
+
+    /// <inheritdoc/>
+    internal override void MoveValue(int index, in ValuePlace to)
+    {
+        lock (_gate)
+        {
+            if (_entries[index] is not KeyVersion)
+            {
+                var row = RowOf(index);
+                _places!.Remove(row);
+                _places.Add(row, to.Holder, to.OffsetInHolder);
+                return;
+            }
+        }
+
+        this[index].MoveValue(to);
+    }
+
+    private static ulong BitOf(int index) => 1UL << (index % WordBits);
+
+    private int RowOf(int index)
+    {
+        var row = BitOperations.PopCount(_hasRow[index / WordBits] & (BitOf(index) - 1));
+        foreach (var word in _hasRow.AsSpan(0, index / WordBits))
+        {
+            row += BitOperations.PopCount(word);
+        }
+
+        return row;
+    }
+
+    private PackedPlaces CreateRows()
+    {
+        var changes = ArrayPool<KeyVersion>.Shared.Rent(Length);
+        var rows = 0;
+        for (var index = 0; index < Length; index++)
+        {
+            if ((_hasRow[index / WordBits] & BitOf(index)) != 0)
+            {
+                changes[rows++] = (KeyVersion)_entries[index];
+            }
+        }
+
+        _fields = new PackedFields(changes.AsSpan(0, rows));
+        ArrayPool<KeyVersion>.Shared.Return(changes, clearArray: true);
+        return _places = new PackedPlaces(rows);
+    }
+}
