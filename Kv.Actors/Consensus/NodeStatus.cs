@@ -117,6 +117,9 @@ public sealed class NodeStatus
     internal bool IsAloneAndCurrent(StoreRoot root) =>
         _raft is { IsLeader: true, IsSoleVoter: true } view && root.AppliedTerm == view.Term && root.AppliedIndex >= AloneSince;
 
+    /// <summary>Whether the store has loaded the checkpoint and the snapshots that the member has started with. Until then its state may be empty.</summary>
+    internal bool HasReplayed { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Makes <see cref="HasCurrentData"/> false until a condition holds.</summary>
     internal void WaitForData(Func<bool> isCurrent) => _isDataCurrent = isCurrent;
 

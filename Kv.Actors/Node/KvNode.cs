@@ -119,7 +119,7 @@ public sealed partial class KvNode : IAsyncDisposable
     internal NodeSetup Setup => _setup;
 
     /// <summary>The memory of keys at which the NOSPACE alarm is raised.</summary>
-    internal KeyMemoryLimit KeyMemoryLimit => KeyMemoryLimit.Of(PublishedState.Current.Members, Status.Self, Settings.KeyMemoryBytes);
+    internal KeyMemoryLimit KeyMemoryLimit => Settings.KeyCapacity.InCluster(PublishedState.Current.Members, Status.Self);
 
     /// <inheritdoc cref="NodeSetup.Memory"/>
     internal MemoryAccount Memory => _setup.Memory;

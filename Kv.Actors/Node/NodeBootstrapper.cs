@@ -185,7 +185,8 @@ internal sealed class NodeBootstrapper
             Checkpoints = checkpoints,
             AppliedLog = _backupStore is null ? null : new AppliedLog(settings.ContinuousBackup.BufferBytes),
         };
-        member.Status.WaitForData(() => LineageAgreement.IsCurrent(member.PublishedState.Current, member.Status.Lineage, identity.Member));
+        member.Status.WaitForData(
+            () => member.Status.HasReplayed && LineageAgreement.IsCurrent(member.PublishedState.Current, member.Status.Lineage, identity.Member));
         var refusalLog = Logging.GetLogger(system, nameof(Refusals));
         var refusals = new Refusals(_metrics, clock, line => refusalLog.Warning("{0}", line));
         var setup = new NodeSetup(settings, member, new SharedServices(clock, executor, _metrics), _host)
@@ -200,7 +201,7 @@ internal sealed class NodeBootstrapper
             Lessor = new SynchronizedLessor(clock, settings.Lessor),
             DiskWait = _wait,
             Transport = transport,
-            Memory = NodeMemory.CreateAccount(settings, member.PublishedState, refusals),
+            Memory = NodeMemory.CreateAccount(settings, member, refusals),
             BackupStore = _backupStore,
             HasExtensionRemoting = _systems.HasExtensionRemoting,
         };

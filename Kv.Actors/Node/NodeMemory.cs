@@ -1,8 +1,9 @@
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Actors.Replication;
 using Kv.Actors.Settings;
-using Kv.Actors.State;
+using Kv.Actors.Snapshots;
 
 namespace Kv.Actors.Node;
 
@@ -10,9 +11,8 @@ namespace Kv.Actors.Node;
 internal static class NodeMemory
 {
     private const string Limit = "memory";
-    private const int LeaseBytes = 300;
 
-    public static MemoryAccount CreateAccount(KvSettings settings, PublishedState published, Refusals refusals)
+    public static MemoryAccount CreateAccount(KvSettings settings, MemberState member, Refusals refusals)
     {
         var limits = settings.Clients;
         var account = new MemoryAccount(settings.Memory, limits)
@@ -26,18 +26,33 @@ internal static class NodeMemory
             refusals.Publish(ClientLimits.NameOf(resource), () => account.CountOf(resource), () => account.SizeOf(resource));
         }
 
-        published.OnPublished = root => account.SetStoreBytes(StoreBytes(settings, root.Kv.Stats));
+        var files = settings.StoreFiles;
+        if (files.LeastMemoryBytes < files.MemoryBytes && member.Checkpoints.Segments.Values is { } values)
+        {
+            values.ShrinksTo = () => account.IsShort ? files.LeastMemoryBytes : null;
+        }
+
+        var bufferBytes = BufferBytes(settings);
+        member.PublishedState.OnPublished = root => SetStoreBytes(account, files, root.Kv.Stats, bufferBytes + member.Retained.Bytes);
         return account;
     }
 
-    /// <summary>The caches count with their limits as soon as the store is large enough to fill them.</summary>
-    private static long StoreBytes(KvSettings settings, in MvccStats stats)
+    /// <summary>The cache of values counts with its limit as soon as the store is large enough to fill it.</summary>
+    private static void SetStoreBytes(MemoryAccount account, StoreFileLimits files, in MvccStats stats, long otherBytes)
     {
-        var keyBytes = 2 * stats.KeyMemoryBytes;               // one delete or snapshot can double them, with no time to evict a client
-        var valueBytes = Math.Min(stats.RecordBytes, settings.ValueMemoryBytes);
+        // One delete or snapshot can double the keys, with no time to evict a client. A checkpoint or snapshot copies the leases.
+        var stateBytes = 2 * (stats.KeyMemoryBytes + (stats.Leases * KeyMemory.LeaseBytes));
+        var leastValueBytes = Math.Min(stats.RecordBytes, files.LeastMemoryBytes);
+        var valueBytes = Math.Min(stats.RecordBytes, files.MemoryBytes);
+        account.SetStoreBytes(stateBytes + leastValueBytes + otherBytes, cacheBytes: valueBytes - leastValueBytes);
+    }
+
+    /// <summary>The log does not shrink, because a follower would then need a snapshot sooner.</summary>
+    private static long BufferBytes(KvSettings settings)
+    {
         var logBytes = Math.Min(settings.CatchUpBytes, settings.Memory.HeapBytes);
         var backupBytes = settings.ContinuousBackup.To.Length > 0 ? settings.ContinuousBackup.BufferBytes : 0;
         var treeWatchBytes = settings.ZooKeeper?.MaxWatchBytes ?? 0;
-        return keyBytes + (stats.Leases * LeaseBytes) + valueBytes + logBytes + backupBytes + treeWatchBytes;
+        return logBytes + backupBytes + treeWatchBytes;
     }
 }

@@ -42,17 +42,17 @@ internal sealed class MemoryAlarm(MemberState member, KeyCapacity capacity, Acti
     public bool IsWanted(StoreRoot root)
     {
         var stats = root.Kv.Stats;
-        var limit = KeyMemoryLimit.Of(root.Members, member.Status.Self, capacity.LimitBytes, _isConnected);
+        var limit = capacity.InCluster(root.Members, member.Status.Self, _isConnected);
         var isFull = root.Alarms.HasNoMemory ? !limit.HasRoomBeside(stats) : limit.IsReachedBy(stats);
         if (isFull && !_wasFull)
         {
             warn(limit.DescribeFull(stats));
         }
 
-        var isOutgrown = !isFull && limit.Bytes > capacity.LimitBytes && stats.KeyMemoryBytes > capacity.LimitBytes;
+        var isOutgrown = !isFull && limit.Bytes > capacity.LimitBytes && capacity.BytesOf(stats) > capacity.LimitBytes;
         if (isOutgrown && !_wasOutgrown)
         {
-            warn($"{capacity.Describe(stats.KeyMemoryBytes, limit.Bytes)}. It will stop if the keys keep growing");
+            warn($"{capacity.Describe(capacity.BytesOf(stats), limit.Bytes)}. It will stop if the keys keep growing");
         }
 
         (_wasFull, _wasOutgrown) = (isFull, isOutgrown);

@@ -20,14 +20,45 @@ internal sealed partial class StoreActor
     private void CheckCapacity(ulong index)
     {
         var (capacity, stats) = (_setup.Limits.Keys, _machine.Store.Stats);
-        if (stats.KeyMemoryBytes <= capacity.LimitBytes)
+        if (capacity.BytesOf(stats) <= capacity.LimitBytes)
         {
             return;
         }
 
-        var limit = KeyMemoryLimit.Of(_machine.Members, _setup.Member.Status.Self, capacity.LimitBytes);
+        if (_machine.Root.Takeover.IsActive && capacity.BytesOf(stats) > capacity.MaxBytes)        // no alarm stops the other cluster's writes
+        {
+            throw new KeysDoNotFitException(capacity.Describe(capacity.BytesOf(stats)));
+        }
+
+        var limit = capacity.InCluster(_machine.Members, _setup.Member.Status.Self);
         var needsReserve = limit.Bytes > capacity.LimitBytes && IsNew(index);
         capacity.CheckGrowth(stats, _machine.Members, needsReserve ? stats.Keys * KeyMemory.DeletionBytes : 0);
+    }
+
+    /// <summary>Frees a large state before a snapshot in the log replaces it. Clients are not served until the log has been replayed.</summary>
+    private void MakeRoomForSnapshot()
+    {
+        if (_setup.Member.Status.HasReplayed || _setup.Limits.Keys.HasRoomForSnapshot(_machine.Store.Stats))
+        {
+            return;
+        }
+
+        _machine.DropKeys();
+        _machine = _machine.CreateEmpty();
+        _setup.Member.PublishedState.Publish(_machine.Root);
+        _watchHub.Replaced(_machine.Root);
+    }
+
+    /// <summary>Stops a member that has restored a backup without its history, if the cluster has decided to keep that history.</summary>
+    private void CheckRestoredHistory()
+    {
+        var isOutvoted = _setup.Member.Status.Lineage is { IsPendingRestore: true, FirstRevision: > 0 } && _machine.Lineage.FirstRevision == 0;
+        if (isOutvoted && _machine.Store.CompactRevision == _machine.Store.CurrentRevision)
+        {
+            throw new KeysDoNotFitException(
+                "this member has restored no history, but another has kept the backup's revision and history: "
+                + "restore all members again, with the same kv.cluster.restore-bump-revision");
+        }
     }
 
     /// <param name="mayClear">Only the timer clears the alarm, so two members that disagree cannot fill the log.</param>

@@ -46,6 +46,7 @@ internal sealed partial class StoreActor
     private void Install(StoreCommand.Install install)
     {
         _setup.Member.Checkpoints.DropPreload();
+        MakeRoomForSnapshot();
         Become(Installing);
         var (snapshots, machine, executor) = (_setup.Member.Snapshots, _machine, _setup.Shared.Executor);
         executor.Run(

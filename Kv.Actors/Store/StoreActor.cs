@@ -71,6 +71,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
                 break;
             case StoreCommand.Recovered recovered:
                 (_raft, _committedBefore) = (from, recovered.Committed);
+                _setup.Member.Status.HasReplayed = true;
 
                 // Raft needs the state even if no entry follows the checkpoint: as the leader it may have to send a snapshot before it can commit one.
                 if (_unreportedBytes > 0 || _setup.Member.Checkpoints.UsesSegments(_machine.Root))
@@ -299,6 +300,11 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         {
             _hashes.Add(before, request.Compaction.Revision);
             TakeHash();
+        }
+
+        if (request.BodyCase == InternalRaftRequest.BodyOneofCase.LineageSet)
+        {
+            CheckRestoredHistory();
         }
 
         AppliedOperationMetrics.Add(_setup.Shared.Metrics, request, applied, revokedKeys: keysBefore - _machine.Store.Stats.Keys);

@@ -91,7 +91,7 @@ internal sealed class TenantHistory
     private HistoryClaim? FindEarlyCompaction(StoreRoot root)
     {
         var settings = _node.Setup.Settings;
-        var limit = KeyMemoryLimit.Of(root.Members, _node.Setup.Member.Status.Self, settings.KeyMemoryBytes);
+        var limit = settings.KeyCapacity.InCluster(root.Members, _node.Setup.Member.Status.Self);
         return settings.CompactsEarly && _early.Decide(root, limit, Now) is { } revision ? _claims.ShortenedTo(revision, root, Now) : null;
     }
 

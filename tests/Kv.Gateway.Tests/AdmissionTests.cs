@@ -128,6 +128,24 @@ public sealed class AdmissionTests
         Assert.Contains("full: it has used its share of the memory", await ListTenantsAsync(host), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_tenant_that_deletes_all_its_keys_at_its_share_does_not_stop_the_others()
+    {
+        await using var host = await StartAsync("kv.store.key-memory-bytes = 10000");
+        await host.AddTenantAsync();
+        var result = Done;
+        while (result == Done)
+        {
+            result = await PutAsync(host, host.NewKey(), 1);
+        }
+
+        await host.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = B("t/"), RangeEnd = B("t0") });
+
+        Assert.True(host.State.Kv.Stats.KeyMemoryBytes > 10_000);
+        Assert.Equal(Done, await PutAsync(host, "other", 1));
+        Assert.Empty(host.State.Alarms.All);
+    }
+
     [Theory]
     [MemberData(nameof(Ways))]
     public async Task A_full_store_refuses_writes_and_serves_reads(string name)

@@ -24,6 +24,7 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     private readonly ClientHoldings _holdings = new(budget.ReserveBytes / 4);
     private readonly Usage[] _usage = [.. Enum.GetValues<ClientResource>().Select(resource => new Usage(limits.Of(resource)))];
     private long _storeBytes;
+    private long _cacheBytes;
     private long _countedBytes;                                // of resources that have a number as their limit
     private long _sharedBytes;                                 // of the others
     private long _nativeBytes;                                 // the part of both that is outside the heap
@@ -51,7 +52,12 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     public long UsedBytes => _storeBytes + _countedBytes + _sharedBytes;
 
     /// <summary>The present limit of unread responses and of requests in progress.</summary>
-    public long TransitBytes => limits.ResponseBytes ?? (budget.TransitReserveBytes + (Math.Max(0, TotalBytes - UsedBytes) / TransitCopies));
+    public long TransitBytes => limits.ResponseBytes ?? (budget.TransitReserveBytes + (FreeBytes / TransitCopies));
+
+    /// <summary>Whether the cache must shrink. That takes a moment, so it begins while an eighth is still free.</summary>
+    public bool IsShort => UsedBytes + _cacheBytes > TotalBytes - (TotalBytes / 8);
+
+    private long FreeBytes => Math.Max(0, TotalBytes - UsedBytes - (IsShort ? 0 : _cacheBytes));
 
     /// <summary>The connections' bytes that have room outside the heap.</summary>
     private long OutsideBytes => Math.Min(_nativeBytes, budget.NativeBytes);
@@ -76,8 +82,10 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     }
 
     /// <summary>Sets the memory of the store, and disconnects the clients that have used it so far.</summary>
-    public void SetStoreBytes(long bytes)
+    /// <param name="cacheBytes">Further memory, which the store gives up when <see cref="IsShort"/>.</param>
+    public void SetStoreBytes(long bytes, long cacheBytes = 0)
     {
+        Volatile.Write(ref _cacheBytes, cacheBytes);
         Volatile.Write(ref _storeBytes, bytes);
         EvictIfNeeded();
     }

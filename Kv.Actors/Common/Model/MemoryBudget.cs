@@ -9,7 +9,7 @@ namespace Kv.Actors.Model;
 /// <param name="HeapBytes">The size that the heap may reach.</param>
 internal readonly record struct MemoryBudget(long HeapBytes)
 {
-    private const long KiB = 1 << 10, MiB = 1 << 20;
+    private const long KiB = 1 << 10, MiB = 1 << 20, OwnMebibytes = 8;
 
     /// <summary>.NET allows the heap three quarters of a container's limit, or else the machine's memory.</summary>
     public static MemoryBudget OfProcess { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)
@@ -20,13 +20,16 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>Whether large arrays must be neither pinned nor pooled. Both save time, but keep memory that the collector could otherwise compact.</summary>
     public bool IsSmall => HeapBytes < 1024 * MiB;
 
-    /// <summary>Keys and their versions. The share nears a third on large machines, where the buffers no longer grow.</summary>
-    public long KeyBytes => Math.Max(HeapBytes / 4, (HeapBytes - (192 * MiB)) / 3);
+    /// <summary>Keys, their versions and leases: half of what the account shares, apart from the member's own objects.</summary>
+    public long KeyBytes => Math.Max(HeapBytes / 4, (HeapBytes - (OwnMebibytes * MiB)) / 8 * 3);
 
     /// <summary>The most keys and versions with which a member still runs, although it accepts no more.</summary>
     public long MaxKeyBytes => (HeapBytes / 4 * 3) - ValueBytes;
 
     public long ValueBytes => Part(12, most: 128 * MiB);
+
+    /// <summary>The values that stay in memory while the <see cref="MemoryAccount"/> is short.</summary>
+    public long LeastValueBytes => ValueBytes / 4;
 
     /// <summary>The newest log entries: those since the last checkpoint, those for lagging followers, and those read ahead at a start.</summary>
     public long LogBytes => ValueBytes / 2;
@@ -62,7 +65,7 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     public long TransitReserveBytes => HeapBytes / 16;
 
     /// <summary>The memory of connections, streams and watchers beside a full store.</summary>
-    public long LeastClientBytes => HeapBytes / 5;
+    public long LeastClientBytes => HeapBytes / 12;
 
     /// <summary>The memory that the program and the runtime take outside the heap.</summary>
     public long ProgramBytes { get; init; } = 40 * MiB;
@@ -72,6 +75,7 @@ internal readonly record struct MemoryBudget(long HeapBytes)
 
     public int MetricsConnections => OnePer(2 * MiB) - 32;
 
+    /// <summary>The leases beside keys whose limit the operator has set.</summary>
     public int Leases => OnePer(2 * KiB);
 
     public int WaitingWrites => Math.Min(OnePer(32 * KiB), 100_000);
@@ -80,7 +84,7 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     public static long MebibytesForKeys(long keyBytes)
     {
         var keys = ((keyBytes - 1) / MiB) + 1;
-        var heap = Math.Min(keys * 4, (keys * 3) + 192);
+        var heap = Math.Min(keys * 4, (((keys * 8) + 2) / 3) + OwnMebibytes);
         return heap + Math.Max((heap + 2) / 3, 96);
     }
 

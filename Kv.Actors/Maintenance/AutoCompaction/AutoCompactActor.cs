@@ -59,7 +59,7 @@ internal sealed class AutoCompactActor : HandlerActor, IWithTimers
     private void CompactEarly()
     {
         var (root, raft) = (_published.Current, _status.Raft);
-        var limit = KeyMemoryLimit.Of(root.Members, _status.Self, _settings.KeyMemoryBytes);
+        var limit = _settings.KeyCapacity.InCluster(root.Members, _status.Self);
         if (_early.Decide(root, limit, MonotonicTime.Now(_clock)) is { } revision && raft.IsLeader && root.AppliedTerm == raft.Term)
         {
             _log.Warning(EarlyCompaction.Warning, [("revision", revision), ("key-memory-bytes", root.Kv.Stats.KeyMemoryBytes), ("limit-bytes", limit.Bytes)]);

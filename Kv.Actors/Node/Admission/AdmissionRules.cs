@@ -13,6 +13,11 @@ namespace Kv.Actors.Admission;
 /// <summary>The decisions of the <see cref="RequestGate"/>, in its order. They depend only on their arguments and the settings.</summary>
 internal sealed class AdmissionRules(KvSettings settings, NodeId self)
 {
+    /// <summary>As in the <see cref="MemoryAccount"/>, one client may take all but this part of the leases that fit.</summary>
+    private const int LeaseReservePart = 16;
+
+    private readonly KeyCapacity _capacity = settings.KeyCapacity;
+
     /// <summary>The table of exemptions. Alarms and the store's quotas and memory apply to every kind.</summary>
     public static bool Applies(Rules rule, RequesterKind kind)
     {
@@ -95,13 +100,17 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
             return Refusal.TenantLeases;
         }
 
-        return new SharedLimit(settings.MaxLeases).Admits(root.Kv.Stats.Leases + counts.Pending, counts.FromReserve) ? null : Refusal.Leases;
+        var refusal = settings.MaxLeases is null ? Refusal.LeaseMemory : Refusal.Leases;
+        return LeaseLimitOf(root).Admits(root.Kv.Stats.Leases + counts.Pending, counts.FromReserve) ? null : refusal;
     }
 
     /// <summary>Whether a tenant's puts are refused.</summary>
     public bool IsFull(StoreRoot root, Tenant tenant) => CheckGrowth(root, tenant, reservedBytes: 0, isHeldByOthers: false) is not null;
 
-    public KeyMemoryLimit KeyMemoryOf(StoreRoot root) => KeyMemoryLimit.Of(root.Members, self, settings.KeyMemoryBytes);
+    public KeyMemoryLimit KeyMemoryOf(StoreRoot root) => _capacity.InCluster(root.Members, self);
+
+    public SharedLimit LeaseLimitOf(StoreRoot root) =>
+        settings.MaxLeases is { } number ? new SharedLimit(number) : new SharedLimit(KeyMemoryOf(root).MaxLeasesBeside(root.Kv.Stats), LeaseReservePart);
 
     public TenantShare KeyMemoryShareOf(StoreRoot root, Tenant tenant)
     {
@@ -112,7 +121,7 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
     }
 
     public TenantShare LeaseShareOf(StoreRoot root, Tenant tenant, in LeaseCounts counts = default) =>
-        TenantShare.Of(settings.MaxLeases, root.Kv.Stats.Leases + counts.Pending, root.TenantSpace.LeasesOf(tenant) + counts.PendingOfTenant);
+        TenantShare.Of(LeaseLimitOf(root).Total, root.Kv.Stats.Leases + counts.Pending, root.TenantSpace.LeasesOf(tenant) + counts.PendingOfTenant);
 
     private static KvError CheckOwners(StoreRoot root, TxnRequest txn, string user)
     {

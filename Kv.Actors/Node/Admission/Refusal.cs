@@ -45,6 +45,8 @@ internal sealed record Refusal(KvError Error, string Limit, string Setting)
 
     public static Refusal Leases { get; } = new(KvError.TooManyLeases, "leases", "kv.limits.max-leases");
 
+    public static Refusal LeaseMemory { get; } = Leases with { Setting = Memory };
+
     public static Refusal RequestBytes { get; } = new(KvError.RequestTooLarge, "request-bytes", "--max-request-bytes");
 
     public static Refusal ExtensionWrites { get; } = new(KvError.RequestTooManyRequests, "extension-writes", "kv.max-extension-writes");

@@ -172,7 +172,7 @@ internal sealed partial class RequestGate
         using var locked = _grantGate.EnterScope();
         var root = Root;
         var owner = AdmissionRules.Applies(Rules.Tenant, requester.Kind) ? root.TenantOf(requester.User) : null;
-        var isFromReserve = new SharedLimit(_setup.Settings.MaxLeases).IsShort(root.Kv.Stats.Leases + _grants.Pending);
+        var isFromReserve = Decisions.LeaseLimitOf(root).IsShort(root.Kv.Stats.Leases + _grants.Pending);
         tenant = owner?.Id ?? 0;
         client = isFromReserve ? requester.Name : null;
         var refusal = Decisions.CheckLease(root, owner, _grants.CountsOf(tenant, client));

@@ -35,7 +35,10 @@ internal sealed partial class RequestGate
     public RequestGate(RunningCore node, Func<Tenant, long, Task<Outcome<object>>> releaseHistory)
     {
         var (settings, member, shared) = (node.Setup.Settings, node.Setup.Member, node.Setup.Shared);
-        (_setup, _published, _reads, _releaseHistory) = (node.Setup, member.PublishedState, node.Reads, releaseHistory);
+        _setup = node.Setup;
+        _published = member.PublishedState;
+        _reads = node.Reads;
+        _releaseHistory = releaseHistory;
         Decisions = new AdmissionRules(settings, member.Status.Self);
         Scheduler = new TenantScheduler(settings.Tenants, shared.Clock, shared.Executor);
         _grants = new LeaseGrants(lease => Root.LeaseKeys.Contains(lease));
@@ -174,7 +177,7 @@ internal sealed partial class RequestGate
         refusals.Publish(Refusal.Quota.Limit, () => Root.Kv.Stats.SizeBytesWithoutEvents, () => Math.Max(0, settings.QuotaBytes));
         refusals.Publish(Refusal.KeyMemory.Limit, () => Decisions.KeyMemoryOf(Root).UsedBy(Root.Kv.Stats), () => Decisions.KeyMemoryOf(Root).Bytes);
         refusals.Publish(Refusal.EventQuota.Limit, () => Root.Kv.Stats.EventBytes, () => settings.EventQuotaBytes);
-        refusals.Publish(Refusal.Leases.Limit, () => Root.Kv.Stats.Leases, () => settings.MaxLeases);
+        refusals.Publish(Refusal.Leases.Limit, () => Root.Kv.Stats.Leases, () => Decisions.LeaseLimitOf(Root).Total);
         foreach (var refusal in Refusal.WithoutUse)
         {
             _setup.Shared.Metrics.LimitRefusals.With(refusal.Limit);

@@ -5,6 +5,7 @@ using Kv.Actors.Apply;
 using Kv.Actors.Lease;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
 using Kv.Actors.Peers;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
@@ -158,12 +159,12 @@ public sealed record KvSettings
     internal long KeyMemoryBytes { get; init; } = long.MaxValue;
 
     /// <summary>The states that this member has the memory for.</summary>
-    internal KeyCapacity KeyCapacity => KeyCapacity.Of(Memory, KeyMemoryBytes);
+    internal KeyCapacity KeyCapacity => KeyCapacity.Of(Memory, KeyMemoryBytes) with { BytesPerLease = MaxLeases is null ? KeyMemory.LeaseBytes : 0 };
 
     internal ClientLimits Clients { get; init; } = new();
 
-    /// <summary>The number of leases at which this member proposes no more.</summary>
-    internal int MaxLeases { get; init; } = int.MaxValue;
+    /// <summary>The number of leases at which this member proposes no more; null if they share the memory of the keys.</summary>
+    internal int? MaxLeases { get; init; } = int.MaxValue;
 
     /// <summary>Operations in one level of a transaction.</summary>
     public required int MaxTxnOps { get; init; }
@@ -352,6 +353,7 @@ public sealed record KvSettings
             ValueMemoryBytes = BytesOrAuto(config, "kv.store.value-memory-bytes", 0, memory.ValueBytes),
             StoreFiles = new StoreFileLimits
             {
+                LeastMemoryBytes = IsAuto(config, "kv.store.value-memory-bytes") ? memory.LeastValueBytes : long.MaxValue,
                 SegmentBytes = Math.Min(BytesOrAuto(config, "kv.store.segment-bytes", 1, memory.LogBytes), 1 << 30),
                 RewriteBytesPerSecond = Bytes(config, "kv.store.rewrite-bytes-per-second", 1),
                 ScrubBytesPerSecond = Bytes(config, "kv.store.scrub-bytes-per-second", 0),
@@ -361,7 +363,7 @@ public sealed record KvSettings
             MaxResponseBytes = clients.ResponseBytes ?? memory.ResponseBytes,
             KeyMemoryBytes = BytesOrAuto(config, "kv.store.key-memory-bytes", 1, memory.KeyBytes),
             Clients = clients,
-            MaxLeases = CountOrAuto(config, "kv.limits.max-leases", memory.Leases),
+            MaxLeases = CountUnlessAuto(config, "kv.limits.max-leases") ?? (IsAuto(config, "kv.store.key-memory-bytes") ? null : memory.Leases),
             MaxTxnOps = AtLeast(config, "kv.limits.max-txn-ops", 1),
             CompactionBatch = AtLeast(config, "kv.compaction.batch-limit", 1),
             CompactionPause = NotNegative(config, "kv.compaction.sleep-interval"),

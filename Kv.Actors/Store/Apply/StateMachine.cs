@@ -71,6 +71,9 @@ internal sealed partial class StateMachine
     /// <summary>The users and roles, published or not.</summary>
     public AuthState Auth => _auth;
 
+    /// <summary>The lineage, published or not.</summary>
+    internal Lineage Lineage => _lineage;
+
     /// <summary>The members of the cluster, published or not.</summary>
     public MemberSet Members => _members;
 

@@ -14,6 +14,9 @@ internal sealed class RetainedStates
     private readonly Lock _gate = new();
     private readonly List<State> _states = [];                 // the oldest first
 
+    /// <summary>The memory that the states kept at the last change. For the store's thread.</summary>
+    public long Bytes { get; private set; }
+
     /// <summary>Counts a state until the result is disposed or evicted.</summary>
     public State Add(in MvccStats stats)
     {
@@ -51,6 +54,8 @@ internal sealed class RetainedStates
                 retained -= oldest.Bytes(valueLimit);
                 oldest.Evict();
             }
+
+            Bytes = retained;
         }
     }
 

@@ -101,7 +101,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
             return;
         }
 
-        if (_kv.Stats.RecordBytes <= store.Limits.MemoryBytes)
+        if (_kv.Stats.RecordBytes <= values.MemoryBytes)
         {
             store.Adopt(_kv, saved with { InUse = new HashSet<string>() });
             values.KeepInMemory(_kv);

@@ -18,6 +18,9 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <summary>The time after a checkpoint at which another one frees space. Under load, the regular one comes first.</summary>
     private static readonly TimeSpan _reclaimDelay = TimeSpan.FromSeconds(5);
 
+    /// <summary>The time after a checkpoint at which another one frees memory.</summary>
+    private static readonly TimeSpan _shrinkDelay = TimeSpan.FromSeconds(1);
+
     /// <summary>The time after which a rewrite that found no room is tried again.</summary>
     private static readonly TimeSpan _roomDelay = TimeSpan.FromMinutes(5);
 
@@ -140,7 +143,13 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
             }
         }
 
-        if (Find(root) is not { } saved)
+        var saved = Find(root);
+        if (values?.WantsCheckpoint(root, saved) == true)
+        {
+            return _shrinkDelay;
+        }
+
+        if (saved is null)
         {
             return HasFormat1Checkpoint ? TimeSpan.Zero : null;
         }

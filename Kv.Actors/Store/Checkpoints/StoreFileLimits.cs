@@ -8,6 +8,9 @@ internal sealed record StoreFileLimits
     /// <summary>The size of the values that stay in memory; by default all of them.</summary>
     public long MemoryBytes { get; init; } = 1L << 60;
 
+    /// <summary>The same while the member is short of memory.</summary>
+    public long LeastMemoryBytes { get => Math.Min(field, MemoryBytes); init; } = long.MaxValue;
+
     /// <summary>The memory for the keys of a checkpoint or snapshot.</summary>
     public KeyCapacity Keys { get; init; } = KeyCapacity.Unlimited;
 

@@ -42,7 +42,6 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     private const long LeastBacklogBytes = 12 << 20;
 
     private readonly Lock _moving = new();                     // one thread moves values at a time
-    private readonly long _newest = memoryBytes * 3 / 8;       // bytes that always stay in memory; older values move after as many new bytes
     private long _unmarked;                                    // bytes applied since the last mark, and since values were last moved to the log
     private long _unmoved;
     private long _unsaved;                                     // bytes applied since the last incremental checkpoint
@@ -50,6 +49,15 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     private long _deletedFiles;
     private long _loggedTo;                                    // changes up to this revision are in a file, or were not found in the log
     private volatile bool _isMovingToLog;
+
+    /// <summary>Returns a smaller size of the values in memory while the member needs the rest; otherwise null.</summary>
+    public Func<long?> ShrinksTo { get; set; } = static () => null;
+
+    /// <summary>The size of the values that may stay in memory now.</summary>
+    public long MemoryBytes => ShrinksTo() ?? memoryBytes;
+
+    /// <summary>The bytes that always stay in memory. Older values move after as many new bytes.</summary>
+    private long NewestBytes => MemoryBytes * 3 / 8;
 
     /// <summary>The log; null to keep values in memory until the next checkpoint.</summary>
     public LoggedValues? Log { get; set; }
@@ -79,11 +87,20 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         }
     }
 
+    /// <summary>Whether a checkpoint would free memory that the member needs. Without writes, nothing else moves the values.</summary>
+    /// <param name="saved">The segments of the last checkpoint; null if there is none.</param>
+    public bool WantsCheckpoint(MvccRoot root, SavedSegments? saved)
+    {
+        var savedInMemory = saved is { InUse.Count: 0 } ? saved.LiveWeight : 0;
+        var inMemory = savedInMemory + Math.Min(Interlocked.Read(ref _unsaved), Volatile.Read(ref _unmoved));
+        return ShrinksTo() is { } bytes && root.Stats.RecordBytes > bytes && inMemory > bytes;
+    }
+
     /// <summary>Prepares to load a state whose values stay in its file.</summary>
     /// <param name="path">A verified checkpoint or received snapshot. It may be deleted while values are read from it.</param>
     /// <param name="bytes">Its size.</param>
     /// <returns>Null if all values fit into memory.</returns>
-    public ValuesInFile? Open(string path, long bytes) => bytes <= memoryBytes ? null : new ValuesInFile(OpenFile(path));
+    public ValuesInFile? Open(string path, long bytes) => bytes <= MemoryBytes ? null : new ValuesInFile(OpenFile(path));
 
     /// <summary>Counts applied bytes, and starts moving older values to the log once enough have accumulated. Call it on the store's thread.</summary>
     /// <param name="root">The state with these changes.</param>
@@ -100,15 +117,15 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 
         _unmarked += bytes;
         _unmoved += bytes;
-        if (!isReplay && _unmarked >= Math.Min(MaxBytesPerMark, _newest / 4))
+        if (!isReplay && _unmarked >= Math.Min(MaxBytesPerMark, NewestBytes / 4))
         {
             log.Mark(root.CurrentRevision);
             _unmarked = 0;
         }
 
         var unsaved = Interlocked.Add(ref _unsaved, bytes);
-        var waitsForCheckpoint = expectsCheckpoint && unsaved < memoryBytes;
-        if (waitsForCheckpoint || _unmoved < _newest || root.Stats.RecordBytes <= memoryBytes)
+        var waitsForCheckpoint = expectsCheckpoint && unsaved < MemoryBytes;
+        if (waitsForCheckpoint || _unmoved < NewestBytes || root.Stats.RecordBytes <= MemoryBytes)
         {
             return;
         }
@@ -123,7 +140,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
                 _isMovingToLog = false;
             });
         }
-        else if (_unmoved >= (isReplay ? memoryBytes : Math.Max(memoryBytes, LeastBacklogBytes)))
+        else if (_unmoved >= (isReplay ? MemoryBytes : Math.Max(MemoryBytes, LeastBacklogBytes)))
         {
             _unmoved = 0;
             MoveToLogOrStop(root, log);                        // large writes can outpace the background work until the memory is full
@@ -140,7 +157,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         lock (_moving)
         {
             var (stay, rest, total) = Choose(records);
-            if (rest > 0 && total <= memoryBytes)
+            if (rest > 0 && total <= MemoryBytes)
             {
                 Move(records, stay);
             }
@@ -244,11 +261,11 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         {
             var history = root.History;
             var end = root.History.Count;
-            var newest = 0L;
-            while (end > 0 && newest < _newest)
+            var staying = NewestBytes;
+            while (end > 0 && staying > 0)
             {
                 end--;
-                newest += history[end].ValueLength;
+                staying -= history[end].ValueLength;
             }
 
             var start = Math.Min(history.IndexOf(_loggedTo + 1), end);
@@ -325,7 +342,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         var stay = new HashSet<object>(ReferenceEqualityComparer.Instance);
         var bytes = 0L;
         var inside = 0L;
-        var room = total <= memoryBytes ? long.MaxValue : _newest;
+        var room = total <= MemoryBytes ? long.MaxValue : NewestBytes;
         for (var i = records.Count - 1; i >= 0; i--)
         {
             if (records[i] is not { ValueLength: > 0, Place.Holder: byte[] segment })

@@ -18,6 +18,9 @@ internal static class KeyMemory
     /// <summary>The most that deleting a key adds until the next compaction.</summary>
     public const int DeletionBytes = VersionBytes + ObjectBytes + ListBytes;
 
+    /// <summary>A lease in the table, in a root's view and in the leader's heap.</summary>
+    public const int LeaseBytes = 300;
+
     /// <summary>An upper bound of the memory for each byte of records in a bbolt file.</summary>
     public const int MaxPerStoredByte = 6;
 
@@ -77,6 +80,9 @@ internal static class KeyMemory
 
     /// <summary>Returns all the memory of a slot that has only a tombstone, and 0 for any other slot.</summary>
     public static long OfLoneTombstone(object slot) => slot is KeyVersion { IsTombstone: true } ? OfSlot(slot) + VersionBytes : 0;
+
+    /// <summary>Returns the memory of the deletion of a key that still has earlier versions, and 0 for any other slot.</summary>
+    public static int OfDeletion(object slot) => slot is KeyHistory { Newest.IsTombstone: true } ? DeletionBytes : 0;
 
     /// <summary>Whether Consul's adapter keeps the key's value in memory as an object.</summary>
     private static bool IsDecoded(ReadOnlySpan<byte> key) => key.StartsWith("consul/"u8)

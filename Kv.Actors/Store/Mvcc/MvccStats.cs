@@ -38,6 +38,9 @@ public readonly record struct MvccStats(long Keys, long Records, long RecordByte
     /// <summary>The part of <see cref="KeyMemoryBytes"/> taken by deleted keys of which a compaction has left only the tombstone.</summary>
     internal long LoneTombstoneBytes { get; init; }
 
+    /// <summary>The part of <see cref="KeyMemoryBytes"/> that the other deleted keys have grown by.</summary>
+    internal long DeletionBytes { get; init; }
+
     /// <summary>Returns the <see cref="RecordBytes"/> that fit into a size.</summary>
     internal static long RecordBytesWithin(long sizeBytes) => Math.Max(0, sizeBytes - ((EmptyPages + MaxFreePages) * PageBytes)) / 17 * 16;
 

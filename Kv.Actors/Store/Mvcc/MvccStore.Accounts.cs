@@ -87,12 +87,14 @@ public sealed partial class MvccStore
         {
             memory -= KeyMemory.OfSlot(before);
             _loneTombstoneBytes -= KeyMemory.OfLoneTombstone(before);
+            _deletionBytes -= KeyMemory.OfDeletion(before);
         }
 
         if (after is not null)
         {
             memory += KeyMemory.OfSlot(after);
             _loneTombstoneBytes += KeyMemory.OfLoneTombstone(after);
+            _deletionBytes += KeyMemory.OfDeletion(after);
         }
 
         if (memory != 0)

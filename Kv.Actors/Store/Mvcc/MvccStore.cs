@@ -22,6 +22,7 @@ public sealed partial class MvccStore
     private long _eventBytes;
     private long _keyMemoryBytes;
     private long _loneTombstoneBytes;
+    private long _deletionBytes;
     private LoadedKeys? _loadedKeys;                           // only during a restore
     private bool _changed;
     private bool _isPartial;
@@ -54,6 +55,7 @@ public sealed partial class MvccStore
         Leases = _leases,
         KeyMemoryBytes = _keyMemoryBytes,
         LoneTombstoneBytes = _loneTombstoneBytes,
+        DeletionBytes = _deletionBytes,
     };
 
     /// <summary>Whether a key exists, published or not. Writer only.</summary>
@@ -136,6 +138,7 @@ public sealed partial class MvccStore
         (_records, _recordBytes, _eventBytes, _current) = (0, 0, 0, 0);
         _keyMemoryBytes = 0;
         _loneTombstoneBytes = 0;
+        _deletionBytes = 0;
         _loadedKeys = null;
         ClearAccounts();
         IsRestoring = true;

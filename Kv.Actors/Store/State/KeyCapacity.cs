@@ -16,7 +16,23 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
 
     public static KeyCapacity Unlimited { get; } = new(long.MaxValue, long.MaxValue);
 
+    /// <summary>What a lease counts towards the limit; 0 if the operator has set a limit for keys or for leases, which keeps them apart.</summary>
+    public int BytesPerLease { get; init; }
+
+    /// <summary>The most memory of the keys of two states. The writes in progress may have passed the limit.</summary>
+    private double TwoStatesBytes => Math.Max(MaxBytes, LimitBytes * 2.1);
+
     public static KeyCapacity Of(MemoryBudget memory, long limitBytes) => new(limitBytes, Math.Max(limitBytes, memory.MaxKeyBytes));
+
+    /// <summary>Returns the memory of the keys, and of the leases if they count.</summary>
+    public long BytesOf(in MvccStats stats) => stats.KeyMemoryBytes + (stats.Leases * BytesPerLease);
+
+    /// <inheritdoc cref="KeyMemoryLimit.Of"/>
+    public KeyMemoryLimit InCluster(MemberSet members, NodeId self, Func<NodeId, bool>? isConnected = null) =>
+        KeyMemoryLimit.Of(members, self, LimitBytes, isConnected) with { BytesPerLease = BytesPerLease };
+
+    /// <summary>Whether any snapshot that was written under this member's limit fits beside a state. Deletions can double its keys.</summary>
+    public bool HasRoomForSnapshot(in MvccStats held) => held.KeyMemoryBytes + (LimitBytes * 2.0) <= TwoStatesBytes;
 
     /// <summary>Whether this member's limit is at least the one under which a state with these members was written.</summary>
     public bool Covers(MemberSet members) => KeyMemoryLimit.PublishedIn(members) is > 0 and var limit && limit <= LimitBytes;
@@ -36,7 +52,15 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
         }
 
         var members = EtcdMetadataMapper.MembersIn(source);
-        if (!Covers(members) && count().Bytes is var bytes && bytes > room)
+        if (Covers(members))
+        {
+            if (heldBytes > 0 && heldBytes + count().Bytes > TwoStatesBytes)
+            {
+                throw new KeysDoNotFitException(
+                    "the leader's snapshot does not fit into memory beside this member's old keys: start the member again, and it loads the snapshot alone");
+            }
+        }
+        else if (count().Bytes is var bytes && bytes > room)
         {
             throw new KeysDoNotFitException(Describe(Math.Max(bytes, heldBytes), KeyMemoryLimit.PublishedIn(members)));
         }
@@ -47,9 +71,9 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
     /// <exception cref="KeysDoNotFitException">It has outgrown this member.</exception>
     public void CheckGrowth(in MvccStats stats, MemberSet members, long reserveBytes = 0)
     {
-        if (stats.KeyMemoryBytes + reserveBytes > MaxBytes && !Covers(members))
+        if (BytesOf(stats) + reserveBytes > MaxBytes && !Covers(members))
         {
-            throw new KeysDoNotFitException(Describe(stats.KeyMemoryBytes, KeyMemoryLimit.PublishedIn(members)));
+            throw new KeysDoNotFitException(Describe(BytesOf(stats), KeyMemoryLimit.PublishedIn(members)));
         }
     }
 

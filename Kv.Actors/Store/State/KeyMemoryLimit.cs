@@ -23,6 +23,9 @@ internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
     /// <summary>The alarm is cleared when this part of the limit is free, so that it does not return with the next write.</summary>
     private const int FreePart = 64;
 
+    /// <inheritdoc cref="KeyCapacity.BytesPerLease"/>
+    public int BytesPerLease { get; init; }
+
     /// <summary>Finds the limit. If less than a majority is connected and has published a limit, the smallest of those decides.</summary>
     /// <param name="members">The members with their published limits.</param>
     /// <param name="self">This member, whose published limit may be that of an earlier run.</param>
@@ -73,10 +76,23 @@ internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
 
     /// <summary>Returns the memory that counts against the limit.</summary>
     /// <remarks>
+    /// Deletions do not count, because there is room to delete all keys. So a tenant that deletes its keys does not stop the others.
+    /// <para/>
     /// A compaction keeps the tombstones of its own revision, and only a later write lets the next one remove them. They count half, and at most half of the
     /// limit, so that this write is possible. They have that room, because they cannot be deleted again.
     /// </remarks>
-    public long UsedBy(in MvccStats stats) => stats.KeyMemoryBytes - stats.LoneTombstoneBytes + (Math.Min(stats.LoneTombstoneBytes, Bytes) / 2);
+    public long UsedBy(in MvccStats stats)
+    {
+        var loneBytes = Math.Min(stats.LoneTombstoneBytes, Bytes) / 2;
+        return stats.KeyMemoryBytes - stats.DeletionBytes - stats.LoneTombstoneBytes + loneBytes + (stats.Leases * BytesPerLease);
+    }
+
+    /// <summary>Returns the number of leases that fit, if they count. They leave an eighth of their room, so that a leak does not stop puts.</summary>
+    public long MaxLeasesBeside(in MvccStats stats)
+    {
+        var room = Math.Max(0, Bytes - UsedBy(stats with { Leases = 0 }));
+        return (room - (room / 8)) / KeyMemory.LeaseBytes;
+    }
 
     public bool IsReachedBy(in MvccStats stats) => UsedBy(stats) >= Bytes;
 
@@ -90,6 +106,11 @@ internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
             CultureInfo.InvariantCulture,
             $"the keys do not fit into memory: {stats.Records} versions of {stats.Keys} keys take {stats.KeyMemoryBytes} of {Bytes} bytes "
             + $"(kv.store.key-memory-bytes); delete keys and compact, or give the member more memory; the NOSPACE alarm then clears itself");
+        if (stats.Leases * BytesPerLease is > 0 and var leaseBytes)
+        {
+            text += string.Create(CultureInfo.InvariantCulture, $"; {stats.Leases} leases take another {leaseBytes} bytes");
+        }
+
         return Owner is null ? text : $"{text}; this is the limit of member {Owner.Label}, which the majority needs";
     }
 }

@@ -2,6 +2,7 @@ using Kv.Actors.Apply;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
 using Kv.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
@@ -103,6 +104,75 @@ public sealed class SmallMemberTests : IAsyncDisposable
         await _cluster.StartAsync("small", ["small"], publish: false);
 
         await AssertStopsAsync();
+    }
+
+    [Fact]
+    public async Task A_snapshot_that_does_not_fit_beside_the_old_keys_is_loaded_at_the_next_start()
+    {
+        const string Settings = "kv.raft.catch-up-entries = 1, kv.store.key-memory-bytes = 800000";
+        _cluster.Budgets["small"] = new MemoryBudget(2 << 20);
+        await Task.WhenAll(_names.Select(name => _cluster.StartAsync(name, _names, more: Settings)));
+        foreach (var numbers in Enumerable.Range(0, 5500).Chunk(100))
+        {
+            var puts = new TxnRequest { Success = { numbers.Select(static number => new RequestOp { RequestPut = Put($"k{number}", "").Put }) } };
+            Assert.True((await _cluster["a"].ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = puts })).Ok);
+        }
+
+        await _cluster.CaughtUpAsync();
+        await _cluster.StopAsync("small");
+        var leader = await _cluster.LeaderAsync();
+        var all = new InternalRaftRequest { DeleteRange = new DeleteRangeRequest { Key = Text("k"), RangeEnd = Text("l") } };
+        Assert.True((await _cluster[leader].ProposeAsync<DeleteRangeResponseEncoder>(all)).Ok);
+        for (var put = 0; put < 20; put++)
+        {
+            await _cluster.PutAsync(leader, "other", "v");
+        }
+
+        var first = await _cluster.StartAsync("small", _names, publish: false, more: Settings);
+        var exit = await first.Ended.WaitAsync(TestCluster.Patience);
+        Assert.Contains("start the member again", exit.Reason, StringComparison.Ordinal);
+        await _cluster.StopAsync("small");
+
+        await _cluster.StartAsync("small", _names, more: Settings);
+        await _cluster.ConvergedAsync();
+    }
+
+    [Fact]
+    public async Task Leases_take_the_memory_that_the_keys_leave_and_a_leak_does_not_stop_puts()
+    {
+        var node = await _cluster.StartAsync("small", ["small"]);
+        var beforeKeys = node.Gate.Decisions.LeaseLimitOf(node.PublishedState.Current).Total;
+        await PutAsync(keys: 20, on: "small");
+
+        var error = KvError.None;
+        for (var id = 1; error == KvError.None; id++)
+        {
+            error = (await node.ProposeAsync<LeaseGrantResponse>(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = id, TTL = 600 } })).Error;
+        }
+
+        Assert.Equal(KvError.TooManyLeases, error);
+        Assert.InRange(beforeKeys, 6000, 6200);
+        Assert.InRange(node.PublishedState.Current.Kv.Stats.Leases, 250, 280);
+        await _cluster.PutAsync("small", new string('k', 30_000), "v");
+        Assert.Equal(KvError.NoSpace, (await node.ProposeAsync<PutResponse>(Put("k", "v"))).Error);
+    }
+
+    [Fact]
+    public async Task An_idle_member_moves_its_values_to_files_before_it_refuses_a_client()
+    {
+        var node = await _cluster.StartAsync("small", ["small"]);
+        await _cluster.PutAsync("small", "k", new string('v', 300_000));
+        await node.CheckpointAsync(TestContext.Current.CancellationToken);
+        var version = node.PublishedState.Current.Kv.Get("k"u8)!;
+        Assert.Null(version.InFile);
+
+        var client = new ClientAccount(node.Memory, "busy");
+        while (!node.Memory.IsShort)
+        {
+            Assert.True(client.TryTake(MemoryCost.WatchStream));
+        }
+
+        await Eventually.HoldsAsync(() => version.InFile is not null);
     }
 
     private async Task BootstrapAsync()

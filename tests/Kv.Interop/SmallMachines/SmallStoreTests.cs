@@ -49,6 +49,32 @@ public sealed class SmallStoreTests
     }
 
     [InteropFact("memory-limit", "etcdctl")]
+    public async Task A_full_history_is_saved_loaded_read_and_compacted()
+    {
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var client = new StoreClient(member.Server);
+        var refused = await Assert.ThrowsAsync<RpcException>(async () =>
+        {
+            for (var round = 0; round < 2000; round++)
+            {
+                await client.PutAsync(keys: 2000, valueBytes: 20, perTxn: 125);
+            }
+        });
+        Assert.Equal("etcdserver: mvcc: database space exceeded", refused.Status.Detail);
+        await CtlAsync(member.Server, "snapshot", "save", Path.Combine(member.Server.Scratch, "saved.db"));
+        await member.KillAndRestartAsync();
+
+        using var later = new StoreClient(member.Server);
+        var twoMillionth = await later.Keys.RangeAsync(new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End, Revision = 16_001 });
+        Assert.Equal(2000, twoMillionth.Kvs.Count(static kv => kv is { Version: 1000, Value.Length: 20 }));
+        await later.CompactAsync();
+        await CtlAsync(member.Server, "defrag");
+        await Eventually.HoldsAsync(async () => await CtlAsync(member.Server, "alarm", "list") == "");
+        await later.AssertServedAsync();
+    }
+
+    [InteropFact("memory-limit", "etcdctl")]
     public async Task A_small_majority_sets_the_limit_and_loads_a_snapshot_beside_its_full_store()
     {
         using var otherLimit = new MemoryLimit(SmallMember.Mebibytes);
@@ -88,9 +114,12 @@ public sealed class SmallStoreTests
     [InteropFact("memory-limit", "etcdctl")]
     public async Task A_member_that_catches_up_with_many_updates_and_compactions_raises_no_alarm()
     {
-        const int Keys = 50_000, Rounds = 20;                  // together nearly twice the versions that fit
+        const int Keys = 50_000, Rounds = 60;                  // together more than the versions that fit
         using var limit = new MemoryLimit(SmallMember.Mebibytes);
-        await using var cluster = await ProcessCluster.StartAsync(3, "--snapshot-catchup-entries=10000");
+        using var folder = new TempFolder();
+        var settings = Path.Combine(folder.Path, "long-log.conf");
+        await File.WriteAllTextAsync(settings, "kv.raft.catch-up-bytes = 256MiB");
+        await using var cluster = await ProcessCluster.StartAsync(3, "--snapshot-catchup-entries=30000", $"--hocon={settings}");
         var leader = await cluster.LeaderAsync();
         var small = cluster.First(member => member != leader);
         await small.KillAsync();
@@ -101,6 +130,7 @@ public sealed class SmallStoreTests
             await client.CompactAsync();
         }
 
+        await File.WriteAllTextAsync(settings, "");            // only the leader keeps so much log
         small.Launcher = limit.Launcher;
         await small.LaunchAsync();
         using var reader = new StoreClient(small);

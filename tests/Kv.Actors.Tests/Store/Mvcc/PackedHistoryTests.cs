@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Testing;
+using Xunit;
 
 namespace Kv.Actors.Tests.Mvcc;
 
@@ -13,7 +14,7 @@ public sealed class PackedHistoryTests
     [Fact]
     public void A_bit_table_returns_numbers_of_every_width() => Assert.All(TestSeeds.Of(200, 5000), static seed =>
     {
-        var random = new Random((int)seed);
+        var random = new Random(seed);
         var shifts = Enumerable.Range(0, random.Next(1, 8)).Select(_ => random.Next(64)).ToArray();
         var rows = random.Next(1, 70);
         var cells = Enumerable.Range(0, rows).SelectMany(_ => shifts.Select(shift => random.NextInt64(long.MinValue, long.MaxValue) >> shift)).ToArray();
@@ -26,7 +27,7 @@ public sealed class PackedHistoryTests
     [Fact]
     public void Every_root_reads_what_was_written_after_later_writes_moves_and_compactions() => Assert.All(TestSeeds.Of(4, 200), static seed =>
     {
-        var (random, store) = (new Random((int)seed), new MvccStore());
+        var (random, store) = (new Random(seed), new MvccStore());
         var keys = random.Next(2, 250);
         List<Change> written = [];
         List<MvccRoot> roots = [];

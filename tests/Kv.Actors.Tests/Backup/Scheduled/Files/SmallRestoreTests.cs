@@ -34,6 +34,19 @@ public sealed class SmallRestoreTests : IAsyncDisposable
         Assert.Equal(0, _cluster["a"].Metrics.CompactedKeys.Value);
     }
 
+    [Fact]
+    public async Task A_member_that_has_skipped_the_history_stops_if_the_others_keep_it()
+    {
+        var restore = SaveBackup();
+        string[] names = ["a", "b", "c"];
+        await Task.WhenAll(names[1..].Select(name => _cluster.StartAsync(name, names, more: $"{restore}\nkv.cluster.restore-bump-revision = off")));
+
+        var small = await _cluster.StartAsync("a", names, publish: false, more: $"{restore}\n{Small}");
+
+        var exit = await small.Ended.WaitAsync(TestCluster.Patience);
+        Assert.Contains("with the same kv.cluster.restore-bump-revision", exit.Reason, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData($"{Small}, kv.cluster.restore-bump-revision = off")]
     [InlineData("kv.store.key-memory-bytes = 1000")]
