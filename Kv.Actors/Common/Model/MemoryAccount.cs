@@ -104,7 +104,7 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
         bool isTaken;
         lock (_gate)
         {
-            isTaken = _usage[(int)cost.Resource].Numbers?.TryTake(holder, isExempt) ?? (isExempt || HasRoom(holder, cost));
+            isTaken = NumbersFor(cost)?.TryTake(holder, isExempt) ?? (isExempt || HasRoom(client, cost));
             if (isTaken)
             {
                 Add(client, cost, sign: 1);
@@ -126,14 +126,25 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     {
         lock (_gate)
         {
-            _usage[(int)cost.Resource].Numbers?.Release(ClientHoldings.HolderOf(client, cost.Resource));
+            NumbersFor(cost)?.Release(ClientHoldings.HolderOf(client, cost.Resource));
             Add(client, cost, sign: -1);
         }
 
         Changed(cost);
     }
 
-    private bool HasRoom(object holder, MemoryCost cost)
+    /// <inheritdoc cref="ClientAccount.CountFor"/>
+    public void SetTenant(ClientAccount client, int tenant)
+    {
+        lock (_gate)
+        {
+            _holdings.SetTenant(client, tenant);
+        }
+    }
+
+    private ClientCounts<object>? NumbersFor(MemoryCost cost) => cost.IsGrowth ? null : _usage[(int)cost.Resource].Numbers;
+
+    private bool HasRoom(ClientAccount client, MemoryCost cost)
     {
         var wanted = _sharedBytes + cost.Bytes;
         if (wanted <= OpenRoom)
@@ -142,14 +153,14 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
         }
 
         var fitsReserve = _usage[(int)cost.Resource].Bytes + cost.Bytes <= budget.ReserveBytes;
-        return (wanted <= Room || fitsReserve) && !_holdings.IsAmongLargest(holder);
+        return (wanted <= Room || fitsReserve) && !_holdings.IsAmongLargest(client, cost.Resource);
     }
 
     private void Add(ClientAccount client, MemoryCost cost, int sign)
     {
         var usage = _usage[(int)cost.Resource];
         var bytes = sign * cost.Bytes;
-        usage.Count += sign;
+        usage.Count += cost.IsGrowth ? 0 : sign;
         usage.Bytes += bytes;
         _nativeBytes += sign * cost.NativeBytes;
         if (usage.Numbers is null)

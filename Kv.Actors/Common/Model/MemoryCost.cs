@@ -15,11 +15,17 @@ internal readonly record struct MemoryCost(ClientResource Resource, int Bytes, i
 {
     private const int KiB = 1024;
 
+    /// <summary>Whether it adds to something that is already counted.</summary>
+    public bool IsGrowth { get; init; }
+
     /// <summary>With the few buffers that a connection may hold however short memory is.</summary>
     public static MemoryCost Connection => new(ClientResource.Connections, 20 * KiB, 2 * KiB);
 
-    /// <summary>OpenSSL begins with 30 kB, and keeps 70 kB once it has received and sent a record of full size.</summary>
-    public static MemoryCost TlsConnection => new(ClientResource.Connections, 84 * KiB, 70 * KiB);
+    /// <summary>With OpenSSL's state after the handshake.</summary>
+    public static MemoryCost TlsConnection => new(ClientResource.Connections, 44 * KiB, 32 * KiB);
+
+    /// <summary>What OpenSSL keeps once a connection has received a large record, and again once it has sent one.</summary>
+    public static MemoryCost TlsBuffer => new(ClientResource.Connections, 20 * KiB, 20 * KiB) { IsGrowth = true };
 
     /// <summary>A call with a watch stream's actors, which locks and elections use too.</summary>
     public static MemoryCost WatchStream => new(ClientResource.Streams, 18 * KiB);

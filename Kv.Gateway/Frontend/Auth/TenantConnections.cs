@@ -1,3 +1,4 @@
+using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -11,7 +12,18 @@ internal static class TenantConnections
     /// <param name="features">The features of the request or of its connection.</param>
     public static void Note(KvNode node, string user, IFeatureCollection? features)
     {
-        if (!node.PublishedState.Current.Tenants.IsEmpty && features?[typeof(IConnectionLifetimeFeature)] is IConnectionLifetimeFeature connection)
+        var root = node.PublishedState.Current;
+        if (root.Tenants.IsEmpty || features is null)
+        {
+            return;
+        }
+
+        if (root.TenantOf(user) is { } tenant)
+        {
+            features.Get<ClientAccount>()?.CountFor(tenant.Id);
+        }
+
+        if (features[typeof(IConnectionLifetimeFeature)] is IConnectionLifetimeFeature connection)
         {
             node.Tenants.Clients.NoteConnection(user, connection.ConnectionClosed);
         }

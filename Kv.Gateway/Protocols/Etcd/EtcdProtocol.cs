@@ -47,12 +47,15 @@ internal sealed partial class EtcdProtocol : IProtocol
                 service.Value(new StreamLimitBinder(audited, Node.Memory));
             }),
             StringComparer.Ordinal);
-        Server = new GrpcServer(bindings, new GrpcServerSetup(
-            maxMessageBytes, CallMonitor.BehindText, clock,
-            new CallMonitor(Calls, options.WarningUnaryRequestDuration, () => Node.Status, clock, context.Log, Samples)
-            {
-                UserOf = client => Authorizer.FindUser(client),
-            }));
+        var monitor = new CallMonitor(Calls, options.WarningUnaryRequestDuration, () => Node.Status, clock, context.Log, Samples)
+        {
+            UserOf = client => Authorizer.FindUser(client),
+        };
+        Server = new GrpcServer(bindings, new GrpcServerSetup(maxMessageBytes, CallMonitor.BehindText, clock, monitor)
+        {
+            // etcd's clients repeat a read and reopen a stream only after UNAVAILABLE.
+            BehindCode = () => Node.Memory.Limits.ResponseBytes is null ? StatusCode.Unavailable : StatusCode.ResourceExhausted,
+        });
         _aspNetCore = new(() => new AspNetCoreGrpc(Server, bindings.Values, maxMessageBytes, context.Logs));
         _onStopping = stopping.UnsafeRegister(static etcd => ((EtcdProtocol)etcd!)._health.Value.Shutdown(), this);
     }

@@ -1,5 +1,6 @@
 using System.Net;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
+using Kv.Actors.Model;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Tls;
 using Microsoft.AspNetCore.Connections;
@@ -29,6 +30,9 @@ internal sealed class ResponseSender(ConnectionContext transport, ResponseMemory
 
     /// <inheritdoc/>
     public string? CertificateName { get; } = transport.Features.Get<ClientCertificate>()?.CommonName;
+
+    /// <inheritdoc/>
+    public ClientAccount? Account { get; } = transport.Features.Get<ClientAccount>();
 
     /// <inheritdoc/>
     public bool IsMemoryShort => memory.IsFull;

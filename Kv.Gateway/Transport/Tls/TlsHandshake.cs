@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Actors.Model;
 using Kv.Actors.Settings;
 using Kv.Gateway.Tls.Chains;
 using Microsoft.AspNetCore.Connections;
@@ -43,7 +44,8 @@ internal sealed class TlsHandshake(
     public ConnectionDelegate Use(ConnectionDelegate next) => async connection =>
     {
         var plain = connection.Transport;
-        var stream = new SslStream(new DuplexStream(plain));
+        var encrypted = new DuplexStream(plain);
+        var stream = new SslStream(encrypted);
         await using (stream.ConfigureAwait(false))
         {
             if (await AuthenticateAsync(stream, connection).ConfigureAwait(false) is not { } client)
@@ -53,6 +55,8 @@ internal sealed class TlsHandshake(
 
             connection.Features.Set<ITlsConnectionFeature>(client);
             connection.Features.Set(client);
+            using var buffers = connection.Features.Get<ClientAccount>() is { } account ? new TlsBuffers(account) : null;
+            encrypted.Buffers = buffers;
             var secure = new StreamTransport(stream);
             connection.Transport = secure;
             try
@@ -167,20 +171,26 @@ internal sealed class TlsHandshake(
         private readonly Stream _input = pipe.Input.AsStream(leaveOpen: true);
         private readonly Stream _output = pipe.Output.AsStream(leaveOpen: true);
 
+        /// <summary>Null during the handshake, and for connections outside the memory account.</summary>
+        public TlsBuffers? Buffers { get; set; }
+
         public override bool CanRead => true;
 
         public override bool CanWrite => true;
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            _input.ReadAsync(buffer, cancellationToken);
+            Buffers is { HasInput: false } && !buffer.IsEmpty ? ReadAndCountAsync(buffer, cancellationToken) : _input.ReadAsync(buffer, cancellationToken);
 
         public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
             _input.ReadAsync(buffer, offset, count, cancellationToken);
 
         public override int Read(byte[] buffer, int offset, int count) => _input.Read(buffer, offset, count);
 
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-            _output.WriteAsync(buffer, cancellationToken);
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            Buffers?.Sent(buffer.Length);
+            return _output.WriteAsync(buffer, cancellationToken);
+        }
 
         public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
             _output.WriteAsync(buffer, offset, count, cancellationToken);
@@ -190,5 +200,12 @@ internal sealed class TlsHandshake(
         public override Task FlushAsync(CancellationToken cancellationToken) => _output.FlushAsync(cancellationToken);
 
         public override void Flush() => _output.Flush();
+
+        private async ValueTask<int> ReadAndCountAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+        {
+            var read = await _input.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            Buffers?.Received(read);
+            return read;
+        }
     }
 }

@@ -179,7 +179,8 @@ public sealed class LargeRequestTests : IDisposable
 
     /// <summary>The member refuses the call, or closes its connection. The client reports the latter with the transport's exception.</summary>
     private static bool IsRefusal(Status status) =>
-        status is { StatusCode: StatusCode.ResourceExhausted } or { Detail: "there is no connection available" } or { DebugException: not null };
+        status is { Detail: "there is no connection available" } or { DebugException: not null }
+        || (status.StatusCode == StatusCode.Unavailable && status.Detail.StartsWith("too many unread responses", StringComparison.Ordinal));
 
     private static async Task<bool> TrySetDataAsync(SmallMember member)
     {

@@ -71,7 +71,7 @@ public sealed class ManyClientsTests : IDisposable
         var tls = certificates.ForClient(null);
         tls.TargetHost = "127.0.0.1";
 
-        for (var i = 0; i < 1200; i++)
+        for (var i = 0; i < 2000; i++)
         {
             var connection = new SslStream(await StoreClient.ConnectAsync("127.0.0.1", member.Server.Port));
             _open.Add(connection);

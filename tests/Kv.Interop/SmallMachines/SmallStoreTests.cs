@@ -116,10 +116,7 @@ public sealed class SmallStoreTests
     {
         const int Keys = 50_000, Rounds = 60;                  // together more than the versions that fit
         using var limit = new MemoryLimit(SmallMember.Mebibytes);
-        using var folder = new TempFolder();
-        var settings = Path.Combine(folder.Path, "long-log.conf");
-        await File.WriteAllTextAsync(settings, "kv.raft.catch-up-bytes = 256MiB");
-        await using var cluster = await ProcessCluster.StartAsync(3, "--snapshot-catchup-entries=30000", $"--hocon={settings}");
+        await using var cluster = await new ProcessCluster(3, configure: KeepLongLog).StartAsync();
         var leader = await cluster.LeaderAsync();
         var small = cluster.First(member => member != leader);
         await small.KillAsync();
@@ -130,7 +127,7 @@ public sealed class SmallStoreTests
             await client.CompactAsync();
         }
 
-        await File.WriteAllTextAsync(settings, "");            // only the leader keeps so much log
+        small.UseFlags("--snapshot-catchup-entries=30000");
         small.Launcher = limit.Launcher;
         await small.LaunchAsync();
         using var reader = new StoreClient(small);
@@ -180,6 +177,13 @@ public sealed class SmallStoreTests
         Assert.Contains(true, listed);
         await Eventually.HoldsAsync(async () => await TryListAsync(await TreeSession.OpenAsync(member.ZooKeeperPort), "/large"));
         SmallMember.AssertSurvived(member.Server);
+    }
+
+    private static void KeepLongLog(KvServer member)
+    {
+        var settings = Path.Combine(member.Scratch, "long-log.conf");
+        File.WriteAllText(settings, "kv.raft.catch-up-bytes = 256MiB");
+        member.UseFlags("--snapshot-catchup-entries=30000", $"--hocon={settings}");
     }
 
     /// <summary>Lists a node's children and disconnects. Returns false if the member disconnects first, as it may while memory is short.</summary>

@@ -64,11 +64,13 @@ internal sealed partial class ClientConnection
     {
         lock (_credentials)                                    // a tick must not overwrite the result of a login
         {
-            var auth = _services.Store.LocalState.Auth;
+            var root = _services.Store.LocalState;
+            var auth = root.Auth;
             var users = auth.Users;
             var name = _credentials.SaslName is { } sasl && users.ContainsKey(sasl) ? sasl : _socket.CertificateName;
             _user = name is not null && users.ContainsKey(name) ? name : "";
             _userFoundIn = auth;
+            _socket.Account?.CountFor(root.TenantOf(_user)?.Id ?? 0);
         }
     }
 

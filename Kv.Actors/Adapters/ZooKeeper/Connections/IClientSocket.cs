@@ -1,4 +1,5 @@
 using System.Net;
+using Kv.Actors.Model;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -13,6 +14,9 @@ internal interface IClientSocket
 
     /// <summary>The common name of that certificate; null unless certificates identify users.</summary>
     string? CertificateName => null;
+
+    /// <summary>The connection's memory; null if it is not charged.</summary>
+    ClientAccount? Account => null;
 
     /// <summary>Whether the memory that the member's clients hold has reached its limit.</summary>
     bool IsMemoryShort { get; }

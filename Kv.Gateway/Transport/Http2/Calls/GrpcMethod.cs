@@ -25,7 +25,7 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
     public TimeProvider Clock => setup.Clock;
 
     /// <summary>The status for a client that leaves responses unread while memory is short: see <see cref="ICallTransport.IsBehind"/>.</summary>
-    public Status Behind { get; } = new(StatusCode.ResourceExhausted, setup.BehindText);
+    public Status Behind { get; } = new(setup.BehindCode(), setup.BehindText);
 
     /// <summary>Creates a call; <see cref="GrpcCall.Start"/> begins it.</summary>
     public abstract GrpcCall Call(ICallTransport transport);

@@ -9,7 +9,11 @@ namespace Kv.Gateway.Http2.Calls;
 /// <param name="BehindText">Error text for a client that leaves responses unread while memory is short.</param>
 /// <param name="Clock">For deadlines.</param>
 /// <param name="Monitor">Checks and records calls.</param>
-internal sealed record GrpcServerSetup(int MaxReceiveBytes, string BehindText, TimeProvider Clock, ICallMonitor Monitor);
+internal sealed record GrpcServerSetup(int MaxReceiveBytes, string BehindText, TimeProvider Clock, ICallMonitor Monitor)
+{
+    /// <summary>Returns the code that goes with <see cref="BehindText"/>.</summary>
+    public Func<StatusCode> BehindCode { get; init; } = static () => StatusCode.ResourceExhausted;
+}
 
 /// <summary>All served gRPC methods.</summary>
 /// <param name="services">The binder of each service, by full name. A service is bound on its first call, so it delays neither start-up nor other

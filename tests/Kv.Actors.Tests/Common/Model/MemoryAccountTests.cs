@@ -55,6 +55,41 @@ public sealed class MemoryAccountTests
     }
 
     [Fact]
+    public void A_tenant_with_many_small_clients_is_refused_first_and_loses_its_newest_to_others()
+    {
+        var clients = Enumerable.Range(0, 10_000).Select(number => OfTenant($"{number}"));
+        var served = clients.TakeWhile(static client => client.TryTake(MemoryCost.WatchStream)).ToList();
+        Assert.Empty(_disconnected);
+
+        Assert.All(Enumerable.Range(0, 30), number => Assert.True(Client($"other {number}").TryTake(MemoryCost.WatchStream)));
+
+        Assert.NotEmpty(_disconnected);
+        Assert.Equal(served.TakeLast(_disconnected.Count).Reverse().Select(static client => client.Name), _disconnected);
+    }
+
+    [Fact]
+    public void One_leak_does_not_lock_out_the_other_clients_of_its_tenant()
+    {
+        TakeAll(OfTenant("leaking"), _watcher);
+
+        Assert.All(Enumerable.Range(0, 30), number => Assert.True(OfTenant($"{number}").TryTake(MemoryCost.WatchStream)));
+
+        Assert.Equal(["leaking"], _disconnected);
+    }
+
+    [Fact]
+    public void A_grown_buffer_takes_memory_and_is_not_a_further_connection()
+    {
+        _account = new MemoryAccount(_budget, new ClientLimits(Connections: 4));
+        var client = Client("secure");
+
+        client.TryTake(MemoryCost.TlsBuffer, isExempt: true);
+
+        Assert.Equal((MemoryCost.TlsBuffer.Bytes, 0), (_account.UsedBytes, _account.CountOf(ClientResource.Connections)));
+        Assert.Equal(3, TakeAll(client, MemoryCost.TlsConnection));
+    }
+
+    [Fact]
     public void A_number_that_the_operator_has_set_applies_whatever_memory_is_free()
     {
         _account = new MemoryAccount(_budget, new ClientLimits(Streams: 1000));
@@ -101,6 +136,7 @@ public sealed class MemoryAccountTests
             {
                 var client = clients[random.NextInt(clients.Count)];
                 var cost = costs[random.NextInt(costs.Length)];
+                client.CountFor(random.NextInt(1 + (seed % 4)));
                 if (random.NextBool(0.01))
                 {
                     _account.SetStoreBytes(random.NextInt((int)(_budget.SharedBytes - _budget.LeastClientBytes)));
@@ -138,6 +174,13 @@ public sealed class MemoryAccountTests
 
     private ClientAccount Client(string name, string? address = null) =>
         new(_account, name) { Address = address ?? name, Disconnect = () => _disconnected.Add(name) };
+
+    private ClientAccount OfTenant(string name)
+    {
+        var client = Client(name);
+        client.CountFor(tenant: 1);
+        return client;
+    }
 
     /// <summary>Opens connections until one is refused.</summary>
     private List<ClientAccount> Connect(Func<int, string> addressOf)
