@@ -177,6 +177,32 @@ public sealed class SegmentCheckpointTests
         member.AssertWhole();
     }
 
+    [Theory]
+    [InlineData(0, DataVersion.HasSegments)]
+    [InlineData(0, 1)]
+    [InlineData(700_000, DataVersion.HasSegments)]             // the values return to memory after each compaction
+    public void Packed_versions_follow_their_values_through_compactions_rewrites_and_restarts(long memoryBytes, int version)
+    {
+        var member = new SegmentMember(memoryBytes: memoryBytes) { Version = version };
+        for (var round = 0; round < 2; round++)
+        {
+            Enumerable.Range(0, 60).ToList().ForEach(from => member.Put(40, from));
+            member.Save();
+            Assert.Contains(member.Root.Kv.Records(), static record => record is { IsPacked: true, InFile: not null });
+            member.Apply(TestRequests.Compact(member.Machine.Store.CurrentRevision - 1400));
+            member.Apply(static machine => machine.Store.CompactStep(300));
+            member.Save();
+            member.AssertWhole();
+            member.Save();
+            member.Idle();
+
+            var files = member.Root.Kv.Records().Select(static record => record.InFile?.Path).OfType<string>();
+            Assert.Empty(files.Except(member.Disk.Files()));
+            member.Start();
+            member.AssertWhole();
+        }
+    }
+
     private static SegmentMember Loaded(long memoryBytes, int keys = 30)
     {
         var member = new SegmentMember(memoryBytes: memoryBytes);
