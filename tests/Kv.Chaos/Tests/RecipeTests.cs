@@ -9,7 +9,7 @@ namespace Kv.Chaos.Tests;
 
 /// <summary>Runs the recipe trials under faults.</summary>
 [Heavy]
-[SystemTier(Suite.Core)]
+[SystemTier(Suite.Operations)]
 public sealed class RecipeTests(ITestOutputHelper output)
 {
     private static readonly int _seconds = TestLength.Of(12, 40);

@@ -7,7 +7,7 @@ using Xunit;
 namespace Kv.Interop.ContinuousBackups;
 
 /// <summary>Tests real members with an S3 server that fails, and with a long listing.</summary>
-[SystemTier(Suite.Core)]
+[SystemTier(Suite.Operations)]
 public sealed partial class BucketFaultTests
 {
     [GeneratedRegex(@"\b[1-9]\d{3} log objects")]
