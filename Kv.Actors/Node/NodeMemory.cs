@@ -34,6 +34,7 @@ internal static class NodeMemory
 
         var bufferBytes = BufferBytes(settings);
         member.PublishedState.OnPublished = root => SetStoreBytes(account, files, root.Kv.Stats, bufferBytes + member.Retained.Bytes);
+        member.Retained.Released = () => member.PublishedState.OnPublished(member.PublishedState.Current);
         return account;
     }
 
@@ -41,7 +42,7 @@ internal static class NodeMemory
     private static void SetStoreBytes(MemoryAccount account, StoreFileLimits files, in MvccStats stats, long otherBytes)
     {
         // One delete or snapshot can double the keys, with no time to evict a client. A checkpoint or snapshot copies the leases.
-        var stateBytes = 2 * (stats.KeyMemoryBytes + (stats.Leases * KeyMemory.LeaseBytes));
+        var stateBytes = 2 * (stats.KeyMemoryBytes - stats.DeletionBytes + (stats.Leases * KeyMemory.LeaseBytes));
         var leastValueBytes = Math.Min(stats.RecordBytes, files.LeastMemoryBytes);
         var valueBytes = Math.Min(stats.RecordBytes, files.MemoryBytes);
         account.SetStoreBytes(stateBytes + leastValueBytes + otherBytes, cacheBytes: valueBytes - leastValueBytes);

@@ -38,7 +38,7 @@ internal sealed partial class StoreActor
     /// <summary>Frees a large state before a snapshot in the log replaces it. Clients are not served until the log has been replayed.</summary>
     private void MakeRoomForSnapshot()
     {
-        if (_setup.Member.Status.HasReplayed || _setup.Limits.Keys.HasRoomForSnapshot(_machine.Store.Stats))
+        if (_setup.Member.Status.HasReplayed || !_setup.Limits.Keys.IsWorthFreeing(_machine.Store.Stats.KeyMemoryBytes))
         {
             return;
         }

@@ -9,6 +9,9 @@ namespace Kv.Actors.Model;
 /// <param name="HeapBytes">The size that the heap may reach.</param>
 internal readonly record struct MemoryBudget(long HeapBytes)
 {
+    /// <summary>The peak of the keys as a multiple of their limit. Short keys more than double when they are deleted, and writes in progress pass it.</summary>
+    public const double PeakFactor = 2.15;
+
     private const long KiB = 1 << 10, MiB = 1 << 20, OwnMebibytes = 8;
 
     /// <summary>.NET allows the heap three quarters of a container's limit, or else the machine's memory.</summary>
@@ -24,7 +27,7 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     public long KeyBytes => Math.Max(HeapBytes / 4, (HeapBytes - (OwnMebibytes * MiB)) / 8 * 3);
 
     /// <summary>The most keys and versions with which a member still runs, although it accepts no more.</summary>
-    public long MaxKeyBytes => (HeapBytes / 4 * 3) - ValueBytes;
+    public long MaxKeyBytes => Math.Max(SharedBytes - ValueBytes, (long)(KeyBytes * PeakFactor));
 
     public long ValueBytes => Part(12, most: 128 * MiB);
 

@@ -13,9 +13,13 @@ internal sealed class RetainedStates
 
     private readonly Lock _gate = new();
     private readonly List<State> _states = [];                 // the oldest first
+    private long _valueLimit;
 
-    /// <summary>The memory that the states kept at the last change. For the store's thread.</summary>
-    public long Bytes { get; private set; }
+    /// <summary>The memory that only these states keep.</summary>
+    public long Bytes { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
+    /// <summary>Called when a snapshot has ended, on its thread.</summary>
+    public Action? Released { get; set; }
 
     /// <summary>Counts a state until the result is disposed or evicted.</summary>
     public State Add(in MvccStats stats)
@@ -56,6 +60,7 @@ internal sealed class RetainedStates
             }
 
             Bytes = retained;
+            _valueLimit = valueLimit;
         }
     }
 
@@ -85,8 +90,10 @@ internal sealed class RetainedStates
         {
             lock (all._gate)
             {
-                all._states.Remove(this);
+                all.Bytes -= all._states.Remove(this) ? Bytes(all._valueLimit) : 0;
             }
+
+            all.Released?.Invoke();
         }
 
         internal void AddFreed(in MvccStats before, in MvccStats after)

@@ -12,15 +12,17 @@ namespace Kv.Actors.Mvcc;
 ///  entry     object     a's bytes       object     object
 ///  row       none       0               none       1, in use once it is superseded
 /// </code>
-/// A read of a packed change creates an object, which asks the chunk for the place of its value. So does the original object.
+/// A read of a packed change creates an object, which asks the chunk's <see cref="PackedPlaces"/> for the place of its value. So does the original object.
 /// </remarks>
-internal sealed class HistoryChunk : ValueTable
+internal sealed class HistoryChunk
 {
     public const int Bits = 10, Length = 1 << Bits;
 
+    /// <summary>Longer values are not packed: whoever keeps one packed version after a compaction keeps all packed values of its chunk.</summary>
+    public const int MaxValueBytes = 4096;
+
     private const int WordBits = 64;
 
-    private readonly Lock _gate = new();                       // for the places, and for changing the kind of an entry
     private readonly object[] _entries = new object[Length];   // a KeyVersion, or the key of a packed change
     private readonly ulong[] _hasRow = new ulong[Length / WordBits];
     private List<int>? _waiting = [];                          // the changes to pack when the chunk is full; null from then on
@@ -35,7 +37,13 @@ internal sealed class HistoryChunk : ValueTable
         get
         {
             var entry = Volatile.Read(ref _entries[index]);
-            return entry as KeyVersion ?? new KeyVersion(Unsafe.As<byte[]>(entry), _fields![RowOf(index)], this, index);
+            if (entry is KeyVersion whole)
+            {
+                return whole;
+            }
+
+            var row = RowOf(index);
+            return new KeyVersion(Unsafe.As<byte[]>(entry), _fields![row], _places!, row);
         }
     }
 
@@ -52,7 +60,7 @@ internal sealed class HistoryChunk : ValueTable
     public void Add(int index, KeyVersion change, bool canBePacked)
     {
         _entries[index] = change;
-        _hasRow[index / WordBits] |= canBePacked ? BitOf(index) : 0;
+        _hasRow[index / WordBits] |= canBePacked && change.ValueLength <= MaxValueBytes ? BitOf(index) : 0;
         if (index == Length - 1)
         {
             var waiting = _waiting!;
@@ -77,10 +85,8 @@ internal sealed class HistoryChunk : ValueTable
 
         var places = _places ?? CreateRows();
         var change = (KeyVersion)_entries[index];
-        using var locked = _gate.EnterScope();
-        if (change.TryHandOver(this, index, out var place))
+        if (places.TryTake(RowOf(index), change))
         {
-            places.Add(RowOf(index), place.Holder, place.Offset);
             Volatile.Write(ref _entries[index], change.Key);
         }
     }
@@ -95,44 +101,9 @@ internal sealed class HistoryChunk : ValueTable
         }
 
         var row = RowOf(index);
-        using var locked = _gate.EnterScope();
-        var (holder, offset) = _places![row];
-        var change = new KeyVersion(KeyAt(index), _fields![row], holder, offset);
+        var change = _places!.Unpack(row, KeyAt(index), _fields![row]);
         Volatile.Write(ref _entries[index], change);
-        _places.Remove(row);
         return change;
-    }
-
-    /// <inheritdoc/>
-    internal override (object Holder, long Offset) PlaceOf(int index)
-    {
-        lock (_gate)
-        {
-            if (_entries[index] is not KeyVersion)
-            {
-                var (holder, offset) = _places![RowOf(index)];
-                return (holder, ValuePlace.StartOf(holder) + offset);
-            }
-        }
-
-        return this[index].Place;                              // it was unpacked, which is final
-    }
-
-    /// <inheritdoc/>
-    internal override void MoveValue(int index, in ValuePlace to)
-    {
-        lock (_gate)
-        {
-            if (_entries[index] is not KeyVersion)
-            {
-                var row = RowOf(index);
-                _places!.Remove(row);
-                _places.Add(row, to.Holder, to.OffsetInHolder);
-                return;
-            }
-        }
-
-        this[index].MoveValue(to);
     }
 
     private static ulong BitOf(int index) => 1UL << (index % WordBits);

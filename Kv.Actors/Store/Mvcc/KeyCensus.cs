@@ -39,7 +39,7 @@ internal sealed class KeyCensus
     /// <summary>Counts the next record in revision order.</summary>
     public void Add(ReadOnlySpan<byte> key, int valueLength, LeaseId lease, bool isTombstone)
     {
-        var versionBytes = KeyMemory.OfVersion(lease);
+        var versionBytes = KeyMemory.OfVersion(key, valueLength, lease);
         _versionBytes += versionBytes;
         var hash = unchecked(Crc32C.Compute(key) * 0x9E3779B1);        // a CRC alone is linear, so numbered keys would be sampled unevenly
         if (!IsSampled(hash))

@@ -18,8 +18,8 @@ internal static class KeyMemory
     /// <summary>The most that deleting a key adds until the next compaction.</summary>
     public const int DeletionBytes = VersionBytes + ObjectBytes + ListBytes;
 
-    /// <summary>A lease in the table, in a root's view and in the leader's heap.</summary>
-    public const int LeaseBytes = 300;
+    /// <summary>As for a key, half of the most that a lease needs: 300 bytes on the leader, and 100 more during a checkpoint.</summary>
+    public const int LeaseBytes = 200;
 
     /// <summary>An upper bound of the memory for each byte of records in a bbolt file.</summary>
     public const int MaxPerStoredByte = 6;
@@ -45,16 +45,18 @@ internal static class KeyMemory
     /// <summary>The memory of a decoded JSON record, as a multiple of its size.</summary>
     private const int DecodedFactor = 3;
 
-    public static long OfVersion(KeyVersion record) => OfVersion(record.Lease);
+    public static long OfVersion(KeyVersion record) => OfVersion(record.Key, record.ValueLength, record.Lease);
 
-    public static long OfVersion(LeaseId lease) => VersionBytes + (lease.IsNone ? 0 : PackedLeaseBytes);
-
-    /// <summary>Returns the memory of an object in a slot: the oldest or the newest version of a key.</summary>
-    public static long OfObject(ReadOnlySpan<byte> key, int valueLength, LeaseId lease)
+    /// <summary>Returns the memory of a version in the history, with its object if it is never packed.</summary>
+    public static long OfVersion(ReadOnlySpan<byte> key, int valueLength, LeaseId lease)
     {
-        var decoded = IsDecoded(key) ? (long)valueLength * DecodedFactor : 0;
-        return ObjectBytes + decoded + (lease.IsNone ? 0 : LeasedBytes - PackedLeaseBytes);
+        var objectBytes = valueLength > HistoryChunk.MaxValueBytes ? SizeOfObject(key, valueLength, lease) : 0;
+        return VersionBytes + objectBytes + (lease.IsNone ? 0 : PackedLeaseBytes);
     }
+
+    /// <summary>Returns what a version takes in addition while it is the oldest or the newest of its key.</summary>
+    public static long OfObject(ReadOnlySpan<byte> key, int valueLength, LeaseId lease) =>
+        valueLength > HistoryChunk.MaxValueBytes ? 0 : SizeOfObject(key, valueLength, lease);
 
     /// <summary>Returns the memory of a key and its list, without any version.</summary>
     /// <param name="lease">That of the newest version.</param>
@@ -83,6 +85,12 @@ internal static class KeyMemory
 
     /// <summary>Returns the memory of the deletion of a key that still has earlier versions, and 0 for any other slot.</summary>
     public static int OfDeletion(object slot) => slot is KeyHistory { Newest.IsTombstone: true } ? DeletionBytes : 0;
+
+    private static long SizeOfObject(ReadOnlySpan<byte> key, int valueLength, LeaseId lease)
+    {
+        var decoded = IsDecoded(key) ? (long)valueLength * DecodedFactor : 0;
+        return ObjectBytes + decoded + (lease.IsNone ? 0 : LeasedBytes - PackedLeaseBytes);
+    }
 
     /// <summary>Whether Consul's adapter keeps the key's value in memory as an object.</summary>
     private static bool IsDecoded(ReadOnlySpan<byte> key) => key.StartsWith("consul/"u8)

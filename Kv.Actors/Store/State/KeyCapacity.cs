@@ -19,8 +19,8 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
     /// <summary>What a lease counts towards the limit; 0 if the operator has set a limit for keys or for leases, which keeps them apart.</summary>
     public int BytesPerLease { get; init; }
 
-    /// <summary>The most memory of the keys of two states. The writes in progress may have passed the limit.</summary>
-    private double TwoStatesBytes => Math.Max(MaxBytes, LimitBytes * 2.1);
+    /// <summary>The most memory of the keys of two states.</summary>
+    private double TwoStatesBytes => Math.Max(MaxBytes, LimitBytes * MemoryBudget.PeakFactor);
 
     public static KeyCapacity Of(MemoryBudget memory, long limitBytes) => new(limitBytes, Math.Max(limitBytes, memory.MaxKeyBytes));
 
@@ -31,8 +31,8 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
     public KeyMemoryLimit InCluster(MemberSet members, NodeId self, Func<NodeId, bool>? isConnected = null) =>
         KeyMemoryLimit.Of(members, self, LimitBytes, isConnected) with { BytesPerLease = BytesPerLease };
 
-    /// <summary>Whether any snapshot that was written under this member's limit fits beside a state. Deletions can double its keys.</summary>
-    public bool HasRoomForSnapshot(in MvccStats held) => held.KeyMemoryBytes + (LimitBytes * 2.0) <= TwoStatesBytes;
+    /// <summary>Whether an old state has enough keys to matter while a snapshot is loaded.</summary>
+    public bool IsWorthFreeing(long heldBytes) => heldBytes > LimitBytes / 64;
 
     /// <summary>Whether this member's limit is at least the one under which a state with these members was written.</summary>
     public bool Covers(MemberSet members) => KeyMemoryLimit.PublishedIn(members) is > 0 and var limit && limit <= LimitBytes;
@@ -54,7 +54,7 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
         var members = EtcdMetadataMapper.MembersIn(source);
         if (Covers(members))
         {
-            if (heldBytes > 0 && heldBytes + count().Bytes > TwoStatesBytes)
+            if (IsWorthFreeing(heldBytes) && heldBytes + count().Bytes > TwoStatesBytes)
             {
                 throw new KeysDoNotFitException(
                     "the leader's snapshot does not fit into memory beside this member's old keys: start the member again, and it loads the snapshot alone");

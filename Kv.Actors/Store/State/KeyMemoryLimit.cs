@@ -70,7 +70,7 @@ internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
         }
 
         var promoted = root.Members.With(member with { IsLearner = false });
-        var after = new KeyMemoryLimit(PublishedIn(promoted), Owner: null);
+        var after = new KeyMemoryLimit(PublishedIn(promoted), Owner: null) { BytesPerLease = KeyMemory.LeaseBytes };
         return after.Bytes < PublishedIn(root.Members) && after.IsReachedBy(root.Kv.Stats);
     }
 
@@ -87,11 +87,12 @@ internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
         return stats.KeyMemoryBytes - stats.DeletionBytes - stats.LoneTombstoneBytes + loneBytes + (stats.Leases * BytesPerLease);
     }
 
-    /// <summary>Returns the number of leases that fit, if they count. They leave an eighth of their room, so that a leak does not stop puts.</summary>
+    /// <summary>Returns the number of leases that fit, if they count.</summary>
+    /// <remarks>They leave two fifths of the limit and an eighth of their room, so that a leak does not stop puts.</remarks>
     public long MaxLeasesBeside(in MvccStats stats)
     {
         var room = Math.Max(0, Bytes - UsedBy(stats with { Leases = 0 }));
-        return (room - (room / 8)) / KeyMemory.LeaseBytes;
+        return Math.Min(Bytes / 5 * 3, room - (room / 8)) / KeyMemory.LeaseBytes;
     }
 
     public bool IsReachedBy(in MvccStats stats) => UsedBy(stats) >= Bytes;

@@ -49,7 +49,7 @@ internal sealed class EarlyCompaction
 
         // Versions differ in size, so the history is estimated by its share of the records.
         var used = (double)(limit.UsedBy(stats) + stats.DeletionBytes) / limit.Bytes;
-        var history = used * (stats.Records - stats.Keys) / stats.Records;
+        var history = (double)stats.KeyMemoryBytes / limit.Bytes * (stats.Records - stats.Keys) / stats.Records;
         return root.Alarms.HasNoMemory || (used >= ShortPart && used + history >= HighestPart && history >= SmallestPart);
     }
 }

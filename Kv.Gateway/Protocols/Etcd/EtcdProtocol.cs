@@ -53,8 +53,7 @@ internal sealed partial class EtcdProtocol : IProtocol
         };
         Server = new GrpcServer(bindings, new GrpcServerSetup(maxMessageBytes, CallMonitor.BehindText, clock, monitor)
         {
-            // etcd's clients repeat a read and reopen a stream only after UNAVAILABLE.
-            BehindCode = () => Node.Memory.Limits.ResponseBytes is null ? StatusCode.Unavailable : StatusCode.ResourceExhausted,
+            BehindCode = () => CallMonitor.BehindCodeFor(Node.Memory.Limits),
         });
         _aspNetCore = new(() => new AspNetCoreGrpc(Server, bindings.Values, maxMessageBytes, context.Logs));
         _onStopping = stopping.UnsafeRegister(static etcd => ((EtcdProtocol)etcd!)._health.Value.Shutdown(), this);

@@ -53,8 +53,10 @@ internal static class CallContextExtensions
         lock (connection)
         {
             connection.Items.TryAdd(memory, created);
-            return (ClientAccount)connection.Items[memory]!;
+            features.Set((ClientAccount)connection.Items[memory]!);
         }
+
+        return features.GetRequiredFeature<ClientAccount>();
     }
 
     /// <summary>Returns the client's machine, such as <c>ipv4:10.0.0.1</c>.</summary>

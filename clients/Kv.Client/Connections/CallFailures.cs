@@ -51,6 +51,7 @@ internal static class CallFailures
             // etcd, while its leader changes: nothing was proposed.
             _ when text.Contains("raft proposal dropped", StringComparison.Ordinal) => CallFailure.NotSent,
             StatusCode.Unavailable when text is "there is no connection available" => CallFailure.NotSent,     // the member had no room for a write
+            StatusCode.Unavailable when text.StartsWith("too many unread responses", StringComparison.Ordinal) => CallFailure.NotSent,
             _ when text.Contains("unhealthy cluster", StringComparison.Ordinal) => CallFailure.Refused,        // a refused membership change
             // etcd, while it stops or gives up on a request, passes these errors on without a status code.
             StatusCode.Unknown when text is "raft: stopped" or "context canceled" or "context deadline exceeded" => CallFailure.Lost,

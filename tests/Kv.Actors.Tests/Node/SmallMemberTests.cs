@@ -151,8 +151,8 @@ public sealed class SmallMemberTests : IAsyncDisposable
         }
 
         Assert.Equal(KvError.TooManyLeases, error);
-        Assert.InRange(beforeKeys, 6000, 6200);
-        Assert.InRange(node.PublishedState.Current.Kv.Stats.Leases, 250, 280);
+        Assert.InRange(beforeKeys, 6200, 6300);
+        Assert.InRange(node.PublishedState.Current.Kv.Stats.Leases, 385, 415);
         await _cluster.PutAsync("small", new string('k', 30_000), "v");
         Assert.Equal(KvError.NoSpace, (await node.ProposeAsync<PutResponse>(Put("k", "v"))).Error);
     }

@@ -112,7 +112,7 @@ public sealed class LeakingClientTests : IDisposable
 
         await member.Server.LogHasAsync("disconnecting a client");
         using var leaker = new StoreClient(member.Server, Leaker);
-        await AssertRefusedAsync("too many unread responses", LeakSnapshotsAsync(leaker));
+        await AssertRefusedAsync("too many unread responses", LeakSnapshotsAsync(leaker), StatusCode.Unavailable);
         await AssertOthersServedAsync(member);
     }
 
@@ -150,11 +150,11 @@ public sealed class LeakingClientTests : IDisposable
 
     private static byte[] Get(string path) => Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");
 
-    private static async Task AssertRefusedAsync(string text, Task leaking)
+    private static async Task AssertRefusedAsync(string text, Task leaking, StatusCode code = StatusCode.ResourceExhausted)
     {
         var refused = await Assert.ThrowsAsync<RpcException>(() => leaking);
         Assert.Contains(text, refused.Status.Detail, StringComparison.Ordinal);
-        Assert.Equal(StatusCode.ResourceExhausted, refused.StatusCode);
+        Assert.Equal(code, refused.StatusCode);
     }
 
     private static async Task AssertOthersServedAsync(SmallMember member)

@@ -32,7 +32,8 @@ internal sealed class TreeMaintenance(ConnectionServices services)
         }
 
         var claim = services.Store.Tenants.History.OldestClaim();
-        var keyLimit = node.KeyMemoryLimit.Bytes;
+        var limit = node.KeyMemoryLimit;
+        var keyLimit = Math.Max(1, limit.Bytes - (root.Stats.Leases * limit.BytesPerLease));
         if (_history?.Decide(root, node.Status.Raft.IsLeader, memoryBytes: keyLimit / 4) is not { } wanted)
         {
             return null;

@@ -23,6 +23,9 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
 
     private readonly LogRateLimiter _slowCallLines = new(clock);
 
+    /// <summary>Returns the code of that error. etcd's clients repeat a read and reopen a stream only after UNAVAILABLE.</summary>
+    public static StatusCode BehindCodeFor(ClientLimits limits) => limits.ResponseBytes is null ? StatusCode.Unavailable : StatusCode.ResourceExhausted;
+
     /// <summary>Finds the user of a slow call.</summary>
     public Func<ICallClient, string?> UserOf { get; init; } = static _ => null;
 

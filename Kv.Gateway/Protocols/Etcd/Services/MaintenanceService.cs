@@ -116,7 +116,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         var bytes = SnapshotBufferBytes + (root.Kv.Stats.Keys * nint.Size);        // a reference to each key, in revision order
         if (memory is { IsBehind: true })
         {
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, CallMonitor.BehindText));
+            throw new RpcException(new Status(CallMonitor.BehindCodeFor(node.Memory.Limits), CallMonitor.BehindText));
         }
 
         memory?.HoldHead(bytes);

@@ -15,6 +15,10 @@ public sealed class MemoryBudgetTests
     });
 
     [Fact]
+    public void A_member_with_slightly_less_memory_can_delete_all_keys_of_the_others() => Assert.All(Enumerable.Range(4, 2000), static step =>
+        Assert.True(new MemoryBudget(step * (31L << 20)).MaxKeyBytes > 2 * new MemoryBudget(step * (32L << 20)).KeyBytes));
+
+    [Fact]
     public void A_heap_of_4_GiB_has_the_largest_buffers()
     {
         var budget = new MemoryBudget(4L << 30);
@@ -23,7 +27,7 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
-    public void Two_copies_of_the_keys_fit_beside_what_a_full_store_leaves_to_values_backlog_and_responses() => Assert.All(Enumerable.Range(1, 2000), static step =>
+    public void Two_copies_of_the_keys_fit_beside_the_reserves_of_values_backlog_and_responses() => Assert.All(Enumerable.Range(1, 2000), static step =>
     {
         var budget = new MemoryBudget(step * (32L << 20));
         var sum = (2 * budget.KeyBytes) + budget.LeastValueBytes + budget.BacklogBytes + budget.TransitReserveBytes + budget.ResponseExcessBytes;

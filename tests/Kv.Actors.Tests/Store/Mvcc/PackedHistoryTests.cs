@@ -104,8 +104,9 @@ public sealed class PackedHistoryTests
         {
             var txn = store.BeginTxnAt(store.CurrentRevision + (random.Next(500) == 0 ? 1L << 40 : 1));
             txn.Delete([(byte)random.Next(keys)]);
+            var valueBytes = random.Next(300) == 0 ? HistoryChunk.MaxValueBytes + random.Next(2) : random.Next(6);
             var lease = random.Next(4) == 0 ? new LeaseId(random.NextInt64(long.MinValue, long.MaxValue)) : LeaseId.None;
-            txn.Put([(byte)random.Next(keys)], random.GetItems("abcdef"u8, random.Next(6)), lease);
+            txn.Put([(byte)random.Next(keys)], random.GetItems("abcdef"u8, valueBytes), lease);
             txn.End();
             written.AddRange(store.TakeChanges().Select(Change.Of));
         }
