@@ -53,7 +53,7 @@ internal static class NodeMemory
     {
         var logBytes = Math.Min(settings.CatchUpBytes, settings.Memory.HeapBytes);
         var backupBytes = settings.ContinuousBackup.To.Length > 0 ? settings.ContinuousBackup.BufferBytes : 0;
-        var treeWatchBytes = settings.ZooKeeper?.MaxWatchBytes ?? 0;
+        var treeWatchBytes = settings.ZooKeeper is { SharesWatchMemory: false } tree ? tree.MaxWatchBytes : 0;
         return logBytes + backupBytes + treeWatchBytes;
     }
 }

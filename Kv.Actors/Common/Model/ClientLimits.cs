@@ -11,14 +11,16 @@ internal sealed record ClientLimits(int? Connections = null, int? Streams = null
     {
         ClientResource.Connections => "connections",
         ClientResource.Streams => "streams",
-        _ => "watchers",
+        ClientResource.Watchers => "watchers",
+        _ => "zookeeper-watches",
     };
 
     public int? Of(ClientResource resource) => resource switch
     {
         ClientResource.Connections => Connections,
         ClientResource.Streams => Streams,
-        _ => Watchers,
+        ClientResource.Watchers => Watchers,
+        _ => null,
     };
 
     /// <summary>Names the setting that governs a limit.</summary>

@@ -195,7 +195,7 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
                 return;
             }
 
-            evicted = _holdings.Evict(wantedBytes: OpenRoom, maxBytes: Room + (_usage.Length * budget.ReserveBytes));
+            evicted = _holdings.Evict(wantedBytes: OpenRoom, maxBytes: Room + _usage.Sum(usage => Math.Min(usage.Bytes, budget.ReserveBytes)));
             _toleratedBytes = Math.Max(0, _holdings.StayingBytes - OpenRoom);
         }
 

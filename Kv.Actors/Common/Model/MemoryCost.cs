@@ -6,6 +6,7 @@ internal enum ClientResource
     Connections,
     Streams,
     Watchers,
+    ZooKeeperWatches,
 }
 
 /// <summary>The measured memory of one idle connection, stream or watcher. Data in transit is charged separately.</summary>
@@ -34,10 +35,13 @@ internal readonly record struct MemoryCost(ClientResource Resource, int Bytes, i
 
     public static MemoryCost Watcher(int keyBytes) => new(ClientResource.Watchers, 450 + keyBytes);
 
+    public static MemoryCost ZooKeeperWatch(int pathLength) => new(ClientResource.ZooKeeperWatches, 320 + (2 * sizeof(char) * pathLength));
+
     public static MemoryCost Typical(ClientResource resource) => resource switch
     {
         ClientResource.Connections => TlsConnection,
         ClientResource.Streams => WatchStream,
-        _ => Watcher(keyBytes: 64),
+        ClientResource.Watchers => Watcher(keyBytes: 64),
+        _ => ZooKeeperWatch(pathLength: 32),
     };
 }

@@ -30,6 +30,9 @@ internal sealed record ZooKeeperSettings
     /// <summary>Limit of the memory of this member's watches.</summary>
     public required long MaxWatchBytes { get; init; }
 
+    /// <summary>Whether the member's memory account limits the watches instead.</summary>
+    internal bool SharesWatchMemory { get; init; }
+
     /// <summary>Size of the tree's history at which the store is compacted; 0 for never.</summary>
     public required long MaxHistoryBytes { get; init; }
 
@@ -63,6 +66,7 @@ internal sealed record ZooKeeperSettings
             MaxRequestBytes = (int)Math.Min(Bytes(config, "kv.zookeeper.max-request-bytes", 1024), 1 << 30),
             MaxConnectionsPerAddress = AtLeast(config, "kv.zookeeper.max-connections-per-address", 0),
             MaxWatchBytes = BytesOrAuto(config, "kv.zookeeper.max-watch-bytes", 0, memory.TreeWatchBytes),
+            SharesWatchMemory = IsAuto(config, "kv.zookeeper.max-watch-bytes"),
             MaxHistoryBytes = Bytes(config, "kv.zookeeper.max-history-bytes", 0),
             SweepInterval = Time(config, "kv.zookeeper.sweep-interval", TimeSpan.FromMilliseconds(100)),
             SuperDigest = config.GetString("kv.zookeeper.super-digest") is var digest && (digest.Length == 0 || IsDigest(digest))

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Text.Json;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Interop.ZooKeeper;
 using Kv.Testing;
 using Kv.Testing.Scheduling;
 using Xunit;
@@ -90,6 +91,21 @@ public sealed class ManyClientsTests : IDisposable
         using var call = await client.WatchAsync();
 
         Assert.Equal("", await StoreClient.AddWatchersAsync(call, count: 100_000));
+    }
+
+    [InteropFact("memory-limit")]
+    public async Task One_ZooKeeper_session_gets_100_000_watches()
+    {
+        const int NoNode = -101;
+        await using var member = new SmallMember();
+        await member.Server.LaunchAsync();
+        using var session = await TreeSession.OpenAsync(member.ZooKeeperPort);
+
+        foreach (var numbers in Enumerable.Range(0, 100_000).Chunk(500))
+        {
+            var errors = await session.CallAsync([.. numbers.Select(static number => new Request(Opcode.Exists, $"/missing{number}", true))]);
+            Assert.All(errors, static error => Assert.Equal(NoNode, error));
+        }
     }
 
     /// <summary>cgroup v1 does not count the sockets, so the test reads their queues.</summary>

@@ -46,6 +46,9 @@ internal sealed partial class ClientConnection : IWatcher
 
     public IClientSocket Socket => _socket;
 
+    /// <inheritdoc/>
+    public ClientAccount? Account => _services.Settings.SharesWatchMemory ? _socket.Account : null;
+
     public MonotonicTime Opened { get; }
 
     public long OpenedUnixMilliseconds { get; }

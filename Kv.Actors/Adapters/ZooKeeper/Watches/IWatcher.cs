@@ -1,3 +1,4 @@
+using Kv.Actors.Model;
 using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Watches;
@@ -7,6 +8,9 @@ internal interface IWatcher
 {
     /// <summary>The ids that decide which nodes it is notified of.</summary>
     Identities Identities { get; }
+
+    /// <summary>Is charged for the watches; null if the table's own limit applies. It must not change.</summary>
+    ClientAccount? Account => null;
 
     /// <summary>Queues a notification. It must neither block nor use the watch table.</summary>
     void Notify(Notification notification);

@@ -1,17 +1,15 @@
 using System.Runtime.InteropServices;
+using Kv.Actors.Model;
 using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Watches;
 
 /// <summary>The watches of a member's connections, by path. Not thread-safe.</summary>
-/// <param name="maxBytes">The memory for all watches. When it is used up, only watchers that have few watches can add more.</param>
+/// <param name="maxBytes">The memory for watchers without an account. When it is used up, only those that have few watches can add more.</param>
 internal sealed class WatchTable(long maxBytes)
 {
     /// <summary>The memory that every watcher may use, so that one client cannot take watches away from the others.</summary>
     public const int ShareBytes = 64 * 1024;
-
-    /// <summary>The estimated memory of a watch without its path.</summary>
-    private const int WatchBytes = 320;
 
     private readonly Dictionary<string, Dictionary<IWatcher, WatchKinds>> _byPath = new(StringComparer.Ordinal);
 
@@ -39,7 +37,8 @@ internal sealed class WatchTable(long maxBytes)
         if (!owned.Paths.Contains(path))
         {
             var bytes = BytesOf(path);
-            if (_bytes + bytes > maxBytes && owned.Bytes + bytes > ShareBytes)
+            var fits = watcher.Account?.TryTake(CostOf(path)) ?? (_bytes + bytes <= maxBytes || owned.Bytes + bytes <= ShareBytes);
+            if (!fits)
             {
                 return false;
             }
@@ -68,6 +67,7 @@ internal sealed class WatchTable(long maxBytes)
         if (left == WatchKinds.None && _byWatcher.TryGetValue(watcher, out var owned) && owned.Paths.Remove(path))
         {
             (owned.Bytes, _bytes, Count) = (owned.Bytes - BytesOf(path), _bytes - BytesOf(path), Count - 1);
+            watcher.Account?.Release(CostOf(path));
         }
     }
 
@@ -83,6 +83,7 @@ internal sealed class WatchTable(long maxBytes)
         foreach (var path in owned.Paths)
         {
             Remove(watcher, path, WatchKinds.All);
+            watcher.Account?.Release(CostOf(path));
         }
     }
 
@@ -125,7 +126,9 @@ internal sealed class WatchTable(long maxBytes)
         _matched.Clear();
     }
 
-    private static int BytesOf(string path) => WatchBytes + (2 * sizeof(char) * path.Length);
+    private static MemoryCost CostOf(string path) => MemoryCost.ZooKeeperWatch(path.Length);
+
+    private static int BytesOf(string path) => CostOf(path).Bytes;
 
     /// <returns>The watches that are left in that table.</returns>
     private static WatchKinds Remove(Dictionary<string, Dictionary<IWatcher, WatchKinds>> table, IWatcher watcher, string path, WatchKinds kinds)

@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.ZooKeeper.Watches;
+using Kv.Actors.Model;
 using Kv.Actors.ZooKeeperTree;
 using Xunit;
 
@@ -38,9 +39,27 @@ public sealed class WatchTableTests
         Assert.True(table.TryAdd(_watcher, "/again", WatchKinds.Data));
     }
 
+    [Fact]
+    public void A_watcher_with_an_account_may_use_the_free_memory_and_returns_it()
+    {
+        var memory = new MemoryAccount(new MemoryBudget(4 << 20), new ClientLimits(Watchers: 10));
+        var watcher = new Watcher { Account = new ClientAccount(memory, "client") };
+        var table = new WatchTable(maxBytes: 0);
+
+        var added = Enumerable.Range(0, 10_000).TakeWhile(i => table.TryAdd(watcher, $"/{i}", WatchKinds.Data)).Count();
+
+        Assert.InRange(added, 8000, 9000);
+        table.Trigger(new TreeEvent.NodeChanged(EventType.Created, "/1", 5, default));
+        Assert.Equal(added - 1, memory.CountOf(ClientResource.ZooKeeperWatches));
+        table.Remove(watcher);
+        Assert.Equal(0, memory.UsedBytes);
+    }
+
     private sealed class Watcher : IWatcher
     {
         public List<long> Zxids { get; } = [];
+
+        public ClientAccount? Account { get; init; }
 
         public Identities Identities => Identities.None;
 
