@@ -77,6 +77,9 @@ public sealed class WordComparisonTests
         return FormOf(Regex.Replace(text, @"(?m)^\d+ expire at .*\n(?!\t)", ""));
     }
 
+    /// <summary>ZooKeeper's dump is not atomic. It misses a new session that a follower's ping moves to another expiry set meanwhile.</summary>
+    private static bool IsConsistent(string form) => !form.Contains("\nSession Sets ", StringComparison.Ordinal) || Regex.Count(form, "\tSESSION\n") == 1;
+
     private async Task CompareAsync(int size, params string[] modes)
     {
         await using var cluster = await ZooKeeperApiCluster.StartAsync(size, WordClient.AllWords, flags: "--election-timeout=3000");
@@ -125,7 +128,8 @@ public sealed class WordComparisonTests
 
         foreach (var word in (string[])["ruok", "isro", "srvr", "stat", "cons", "dirs", "dump", "wchc", "wchp", "crst", "cons", "srst", "srvr"])
         {
-            Compare(word, await FormAsync(theirs, theirSession, word), await FormAsync(ours, ourSession, word));
+            var expected = await Eventually.ReturnsAsync(() => FormAsync(theirs, theirSession, word), IsConsistent);
+            Compare(word, expected, await FormAsync(ours, ourSession, word));
         }
 
         Compare("wchs", await theirs.AskAsync("wchs"), await ours.AskAsync("wchs"));
