@@ -109,7 +109,7 @@ public sealed class SmallMemberTests : IAsyncDisposable
     [Fact]
     public async Task A_snapshot_that_does_not_fit_beside_the_old_keys_is_loaded_at_the_next_start()
     {
-        const string Settings = "kv.raft.catch-up-entries = 1, kv.store.key-memory-bytes = 800000";
+        const string Settings = "kv.raft.catch-up-entries = 1, kv.store.key-memory-bytes = 800000, kv.watch.queue-bytes = 4096";
         _cluster.Budgets["small"] = new MemoryBudget(2 << 20);
         await Task.WhenAll(_names.Select(name => _cluster.StartAsync(name, _names, more: Settings)));
         foreach (var numbers in Enumerable.Range(0, 5500).Chunk(100))

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Text.Json;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Interop.Tenants;
 using Kv.Interop.ZooKeeper;
 using Kv.Testing;
 using Kv.Testing.Scheduling;

@@ -39,10 +39,11 @@ public sealed class SmallRestoreTests : IAsyncDisposable
     {
         var restore = SaveBackup();
         string[] names = ["a", "b", "c"];
+        var starting = _cluster.StartAsync("a", names, publish: false, more: $"{restore}\n{Small}");
+
         await Task.WhenAll(names[1..].Select(name => _cluster.StartAsync(name, names, more: $"{restore}\nkv.cluster.restore-bump-revision = off")));
 
-        var small = await _cluster.StartAsync("a", names, publish: false, more: $"{restore}\n{Small}");
-
+        var small = await starting;
         var exit = await small.Ended.WaitAsync(TestCluster.Patience);
         Assert.Contains("with the same kv.cluster.restore-bump-revision", exit.Reason, StringComparison.Ordinal);
     }
