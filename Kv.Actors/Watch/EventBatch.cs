@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Watch;
 
@@ -87,13 +88,13 @@ public sealed class EventBatch
         ArgumentNullException.ThrowIfNull(root);
         if (_previous is null)
         {
-            var previous = new KeyVersion?[_events.Length];
+            var previous = LargeArrays.Of<KeyVersion?>(_events.Length);
             for (var i = 0; i < previous.Length; i++)
             {
                 previous[i] = _events[i].IsCreate ? null : root.Previous(_events[i]);
             }
 
-            _previous = previous;
+            Interlocked.CompareExchange(ref _previous, previous, null);        // a large batch may have several builders, and its size must not change
         }
     }
 

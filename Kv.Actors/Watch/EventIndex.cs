@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Watch;
 
@@ -11,8 +12,8 @@ internal sealed class EventIndex
     /// <summary>Indexes all events. O(n) when they come in the order of their keys, as those of one request do.</summary>
     public EventIndex(KeyVersion[] events)
     {
-        _keys = new byte[events.Length][];
-        _events = new int[events.Length];
+        _keys = LargeArrays.Of<byte[]>(events.Length);
+        _events = LargeArrays.Of<int>(events.Length);
         IsInOrder = true;
         for (var i = 0; i < events.Length; i++)
         {

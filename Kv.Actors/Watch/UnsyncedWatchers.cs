@@ -1,5 +1,3 @@
-using Kv.Actors.Model;
-
 namespace Kv.Actors.Watch;
 
 /// <summary>Watchers of one stream that read history together from the same revision on.</summary>
@@ -95,17 +93,6 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
         }
     }
 
-    private static EventBatch Collect(IWatchHistory history, int from, int to)
-    {
-        var events = new KeyVersion[to - from];
-        for (var i = from; i < to; i++)
-        {
-            events[i - from] = history[i];
-        }
-
-        return new EventBatch(events);
-    }
-
     /// <summary>Reads one revision for the watchers that did not get it in an earlier turn, at least for one. False if some are left.</summary>
     private bool TryReadRevision(IWatchHistory history, int from, int to, List<WatchCursor> touched, long budgetBytes, out long bytes)
     {
@@ -132,7 +119,7 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
                 return false;
             }
 
-            batch ??= Collect(history, from, to);
+            batch ??= LargeBatches.Collect(history, from, to);
             if (!batch.Has(cursor.Spec))
             {
                 continue;
@@ -155,7 +142,9 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
                 touched.Add(cursor);
             }
 
-            foreach (var index in batch.Select(cursor.Spec))
+            var selected = batch.Select(cursor.Spec);
+            cursor.Found.EnsureCapacity(cursor.Found.Count + selected.Length);
+            foreach (var index in selected)
             {
                 cursor.Found.Add(new EventRef(batch, index));
                 bytes += batch.BytesOf(index, cursor.Spec.PrevKv);
@@ -179,7 +168,7 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
             return null;
         }
 
-        var batch = Collect(history, from, to);
+        var batch = LargeBatches.Collect(history, from, to);
         _found.Clear();
         Tree().Stab(batch.Keys, _found);
         return batch;

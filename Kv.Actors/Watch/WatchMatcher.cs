@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Kv.Actors.Model;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Watch;
 
@@ -214,7 +215,7 @@ public sealed class WatchMatcher<TStream>(WatchLimits limits)
 
     private void MatchMany(IReadOnlyList<KeyVersion> changes, int from, int to, IWatchHistory root)
     {
-        var events = new KeyVersion[to - from];
+        var events = LargeArrays.Of<KeyVersion>(to - from);
         for (var i = from; i < to; i++)
         {
             events[i - from] = changes[i];

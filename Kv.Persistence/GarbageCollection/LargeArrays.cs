@@ -29,6 +29,9 @@ internal static class LargeArrays
         return copy;
     }
 
+    /// <summary>Returns a cleared array, such as one with an element for each key of a range.</summary>
+    public static T[] Of<T>(long length) => Allocate(length, static count => new T[count]);
+
     /// <summary>Like <see cref="Array.Resize"/>.</summary>
     public static void Resize(ref byte[] array, int length)
     {

@@ -23,8 +23,8 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>Whether large arrays must be neither pinned nor pooled. Both save time, but keep memory that the collector could otherwise compact.</summary>
     public bool IsSmall => HeapBytes < 1024 * MiB;
 
-    /// <summary>Keys, their versions and leases: half of what the account shares, apart from the member's own objects.</summary>
-    public long KeyBytes => Math.Max(HeapBytes / 4, (HeapBytes - (OwnMebibytes * MiB)) / 8 * 3);
+    /// <summary>Keys, their versions and leases: a third, because deleting all keys beside a watcher takes 2.3 times as much.</summary>
+    public long KeyBytes => Math.Max(HeapBytes / 4, (HeapBytes - (OwnMebibytes * MiB)) / 3);
 
     /// <summary>The most keys and versions with which a member still runs, although it accepts no more.</summary>
     public long MaxKeyBytes => Math.Max(SharedBytes - ValueBytes, (long)(KeyBytes * PeakFactor));
@@ -87,7 +87,7 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     public static long MebibytesForKeys(long keyBytes)
     {
         var keys = ((keyBytes - 1) / MiB) + 1;
-        var heap = Math.Min(keys * 4, (((keys * 8) + 2) / 3) + OwnMebibytes);
+        var heap = Math.Min(keys * 4, (keys * 3) + OwnMebibytes);
         return heap + Math.Max((heap + 2) / 3, 96);
     }
 

@@ -64,6 +64,7 @@ public sealed partial class MvccStore
             RequireOpen();
             var deleted = Range(new RangeQuery(range)).Value
                 ?? throw new InvalidOperationException($"newest state unreadable at revision {CurrentRevision}");
+            _store._fresh.EnsureCapacity(_store._fresh.Count + deleted.Kvs.Length);
             foreach (var victim in deleted.Kvs)
             {
                 _store.Delete(victim.Key, new Revision(_begin + 1, _changes++));

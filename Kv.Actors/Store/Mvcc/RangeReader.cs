@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Mvcc;
 
@@ -51,7 +52,7 @@ internal static class RangeReader
         if (revision == current)
         {
             count = CountLive(root, query.Keys);
-            kvs = new KeyVersion[Math.Min(want, count)];
+            kvs = LargeArrays.Of<KeyVersion>(Math.Min(want, count));
             length = TakeLive(root, query.Keys, kvs);
         }
         else

@@ -88,11 +88,11 @@ internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
     }
 
     /// <summary>Returns the number of leases that fit, if they count.</summary>
-    /// <remarks>They leave two fifths of the limit and an eighth of their room, so that a leak does not stop puts.</remarks>
+    /// <remarks>They leave a third of the limit and an eighth of their room, so that a leak does not stop puts.</remarks>
     public long MaxLeasesBeside(in MvccStats stats)
     {
         var room = Math.Max(0, Bytes - UsedBy(stats with { Leases = 0 }));
-        return Math.Min(Bytes / 5 * 3, room - (room / 8)) / KeyMemory.LeaseBytes;
+        return Math.Min(Bytes / 3 * 2, room - (room / 8)) / KeyMemory.LeaseBytes;
     }
 
     public bool IsReachedBy(in MvccStats stats) => UsedBy(stats) >= Bytes;

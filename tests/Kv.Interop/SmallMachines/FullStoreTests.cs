@@ -27,7 +27,7 @@ public sealed class FullStoreTests
         Assert.Contains("NOSPACE", await CtlAsync(member.Server, "alarm", "list"), StringComparison.Ordinal);
         await CtlAsync(member.Server, "alarm", "disarm");
         Assert.Equal(keys, await FillAsync(member.Server));
-        Assert.Equal($"{keys}", await CtlAsync(member.Server, "del", "--prefix", StoreClient.Prefix));
+        await DeleteBesideWatcherAsync(member.Server, keys);
         await CtlAsync(member.Server, "defrag");
 
         await member.KillAndRestartAsync();                    // with a tombstone for every key
@@ -52,5 +52,16 @@ public sealed class FullStoreTests
     {
         var result = await Command.RunAsync("etcdctl", [$"--endpoints={server.Endpoint}", "--command-timeout=60s", .. arguments]);
         return result.Succeeded().Trim();
+    }
+
+    private static async Task DeleteBesideWatcherAsync(KvServer server, long keys)
+    {
+        using var client = new StoreClient(server);
+        using var watch = await client.WatchAsync(prevKv: true);
+
+        Assert.Equal($"{keys}", await CtlAsync(server, "del", "--prefix", StoreClient.Prefix));
+
+        Assert.True(await watch.ResponseStream.MoveNext());
+        Assert.Equal(keys, watch.ResponseStream.Current.Events.Count(static deleted => deleted.PrevKv is not null));
     }
 }

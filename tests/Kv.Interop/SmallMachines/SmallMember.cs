@@ -25,7 +25,7 @@ internal sealed class SmallMember : IAsyncDisposable
     }
 
     /// <summary>Nine tenths of the keys of <see cref="StoreClient"/> that fit into the program under test.</summary>
-    public static int NearlyAllKeys => IsNative ? 415_000 : 345_000;
+    public static int NearlyAllKeys => IsNative ? 370_000 : 305_000;
 
     /// <summary>The build for the .NET runtime has a lower heap limit.</summary>
     private static bool IsNative => Path.GetExtension(KvServer.Assembly()) != ".dll";

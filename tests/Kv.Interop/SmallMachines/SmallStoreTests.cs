@@ -66,8 +66,8 @@ public sealed class SmallStoreTests
         await member.KillAndRestartAsync();
 
         using var later = new StoreClient(member.Server);
-        var twoMillionth = await later.Keys.RangeAsync(new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End, Revision = 16_001 });
-        Assert.Equal(2000, twoMillionth.Kvs.Count(static kv => kv is { Version: 1000, Value.Length: 20 }));
+        var old = await later.Keys.RangeAsync(new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End, Revision = 12_001 });
+        Assert.Equal(2000, old.Kvs.Count(static kv => kv is { Version: 750, Value.Length: 20 }));
         await later.CompactAsync();
         await CtlAsync(member.Server, "defrag");
         await Eventually.HoldsAsync(async () => await CtlAsync(member.Server, "alarm", "list") == "");

@@ -89,10 +89,10 @@ internal sealed class StoreClient(KvServer member, string address = "127.0.0.1")
     }
 
     /// <summary>Opens a stream with a watcher of all keys.</summary>
-    public async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> WatchAsync()
+    public async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> WatchAsync(bool prevKv = false)
     {
         var call = Watches.Watch();
-        await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = First, RangeEnd = End } });
+        await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = First, RangeEnd = End, PrevKv = prevKv } });
         Assert.True(await call.ResponseStream.MoveNext());
         Assert.Equal("", call.ResponseStream.Current.CancelReason);
         return call;
