@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
-[SystemTier(Suite.Core)]
+[SystemTier(Suite.Dotnet)]
 public sealed class ProjectionHandoverTests
 {
     [Fact]

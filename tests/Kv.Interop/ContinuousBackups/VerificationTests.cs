@@ -9,7 +9,7 @@ using Xunit;
 namespace Kv.Interop.ContinuousBackups;
 
 /// <summary>Tests that real members notice different keys and archived objects, and what their requests cost.</summary>
-[SystemTier(Suite.Core)]
+[SystemTier(Suite.Operations)]
 public sealed class VerificationTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Location = $"s3://{FakeBucket.Name}/kv";
