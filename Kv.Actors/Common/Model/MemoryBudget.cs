@@ -9,7 +9,7 @@ namespace Kv.Actors.Model;
 /// <param name="HeapBytes">The size that the heap may reach.</param>
 internal readonly record struct MemoryBudget(long HeapBytes)
 {
-    /// <summary>The peak of the keys as a multiple of their limit. Short keys more than double when they are deleted, and writes in progress pass it.</summary>
+    /// <summary>The peak of the keys as a multiple of their limit. A deletion or a snapshot doubles them, and writes in progress pass the limit.</summary>
     public const double PeakFactor = 2.15;
 
     private const long KiB = 1 << 10, MiB = 1 << 20, OwnMebibytes = 8;

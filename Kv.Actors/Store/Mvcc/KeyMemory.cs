@@ -27,6 +27,9 @@ internal static class KeyMemory
     /// <summary>The header of a key's array and its place in the tree, whose leaves are two thirds full.</summary>
     private const int KeyBytes = 52;
 
+    /// <summary>Shorter keys count with this length, because their deletion would otherwise need more than the room that is left for it.</summary>
+    private const int LeastKeyLength = 28;
+
     /// <summary>The part of <see cref="VersionBytes"/> that a key's oldest version does not need, because it is never packed.</summary>
     private const int RowBytes = 20;
 
@@ -68,7 +71,7 @@ internal static class KeyMemory
             2 => ListBytes,
             _ => ListBytes + ArrayBytes,
         };
-        return KeyBytes - RowBytes + length + listBytes + (lease.IsNone ? 0 : LeasedBytes);
+        return KeyBytes - RowBytes + Math.Max(length, LeastKeyLength) + listBytes + (lease.IsNone ? 0 : LeasedBytes);
     }
 
     /// <summary>Returns the memory of a <see cref="KeySlot"/> and its objects.</summary>

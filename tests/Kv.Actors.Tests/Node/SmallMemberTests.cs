@@ -112,7 +112,7 @@ public sealed class SmallMemberTests : IAsyncDisposable
         const string Settings = "kv.raft.catch-up-entries = 1, kv.store.key-memory-bytes = 800000, kv.watch.queue-bytes = 4096";
         _cluster.Budgets["small"] = new MemoryBudget(2 << 20);
         await Task.WhenAll(_names.Select(name => _cluster.StartAsync(name, _names, more: Settings)));
-        foreach (var numbers in Enumerable.Range(0, 5500).Chunk(100))
+        foreach (var numbers in Enumerable.Range(0, 4700).Chunk(100))
         {
             var puts = new TxnRequest { Success = { numbers.Select(static number => new RequestOp { RequestPut = Put($"k{number}", "").Put }) } };
             Assert.True((await _cluster["a"].ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = puts })).Ok);
