@@ -147,6 +147,20 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
         return all.IsFull && clock.GetElapsedTime(progressed) > ResponseMemory.MaxStall;
     }
 
+    /// <summary>Closes the connection to free its memory.</summary>
+    public void Evict()
+    {
+        if (connection is null || Interlocked.Exchange(ref _isEvicted, true))
+        {
+            return;
+        }
+
+        all.Evicted?.Invoke(connection.RemoteEndPoint);
+
+        // The caller may hold the connection's lock, and Kestrel may run the pending read's continuation inside Abort.
+        ThreadPool.UnsafeQueueUserWorkItem(static evicted => evicted.Abort(), connection, preferLocal: true);
+    }
+
     private bool MayHold(long bytes) => bytes <= LeastShare || !all.IsFull || (bytes <= ResponseMemory.Share && !IsVeryShort);
 
     private void HoldPart(ref long part, long bytes)
@@ -173,18 +187,5 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
         {
             Evict();
         }
-    }
-
-    private void Evict()
-    {
-        if (connection is null || Interlocked.Exchange(ref _isEvicted, true))
-        {
-            return;
-        }
-
-        all.Evicted?.Invoke(connection.RemoteEndPoint);
-
-        // The caller may hold the connection's lock, and Kestrel may run the pending read's continuation inside Abort.
-        ThreadPool.UnsafeQueueUserWorkItem(static evicted => evicted.Abort(), connection, preferLocal: true);
     }
 }

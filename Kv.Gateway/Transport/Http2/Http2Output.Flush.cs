@@ -100,10 +100,20 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
         }
         catch (Exception lost) when (lost is IOException or ConnectionAbortedException or InvalidOperationException or OperationCanceledException)
         {
-            Disconnect();                                      // the reader notices too, and ends the connection
-            TakeOutput();
-            CompleteDrained();
+            EndFlush();                                        // the reader notices too, and ends the connection
         }
+        catch (OutOfMemoryException)
+        {
+            EndFlush();
+            memory.Evict();                                    // a frame may be incomplete, and the client would wait for its rest
+        }
+    }
+
+    private void EndFlush()
+    {
+        Disconnect();
+        TakeOutput();
+        CompleteDrained();
     }
 
     /// <summary>Counts the buffers of a full socket while it blocks.</summary>

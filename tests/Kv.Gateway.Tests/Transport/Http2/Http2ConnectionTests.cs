@@ -279,6 +279,18 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_connection_is_closed_if_there_is_no_memory_to_encode_its_response()
+    {
+        _application.HoldsData = true;
+        await SendAsync([.. _preface, .. Request(1, 1)]);
+        await _application.HoldsOne.Task;
+
+        _application.Answer(new Zeros(100_000) { Failure = new InsufficientMemoryException() });
+
+        await Eventually.HoldsAsync(() => _connection.ConnectionClosed.IsCancellationRequested);
+    }
+
+    [Fact]
     public async Task A_long_field_in_many_pieces_is_read_a_few_times_only()
     {
         const int Bytes = 4 * 1024 * 1024;
@@ -600,10 +612,12 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
 
         public long HeldBytes => 0;
 
+        public Exception? Failure { get; init; }
+
         public void WriteNext(IBufferWriter<byte> output, int enough)
         {
             Threads.Enqueue(Environment.CurrentManagedThreadId);
-            var part = Math.Min(enough, Length);
+            var part = Failure is null ? Math.Min(enough, Length) : throw Failure;
             output.Write(new byte[part]);
             Length -= part;
         }
