@@ -293,17 +293,17 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     }
 
     /// <summary>Returns the changes that are not in the log. A search can skip a value that recurs, so it is repeated while it finds large ones.</summary>
-    private List<KeyVersion> MoveAll(IReadOnlyList<KeyVersion> changes, LoggedValues log)
+    private List<KeyVersion> MoveAll(KeyVersion[] changes, LoggedValues log)
     {
         while (true)
         {
             var missing = log.Move(changes, OpenLogFile);
-            if (missing.Count == changes.Count || !missing.Exists(static change => change.ValueLength >= ValueSegments.LargeValueBytes))
+            if (missing.Count == changes.Length || !missing.Exists(static change => change.ValueLength >= ValueSegments.LargeValueBytes))
             {
                 return missing;
             }
 
-            changes = missing;
+            changes = [.. missing];
         }
     }
 
