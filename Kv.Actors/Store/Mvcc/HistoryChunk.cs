@@ -18,7 +18,7 @@ internal sealed class HistoryChunk
 {
     public const int Bits = 10, Length = 1 << Bits;
 
-    /// <summary>Longer values are not packed: whoever keeps one packed version after a compaction keeps all packed values of its chunk.</summary>
+    /// <summary>Longer values are not packed: a reader that keeps one packed version after a compaction keeps all packed values of its chunk.</summary>
     public const int MaxValueBytes = 4096;
 
     private const int WordBits = 64;

@@ -5,7 +5,7 @@ namespace Kv.Actors.Mvcc;
 /// <summary>Sorts the keys of a checkpoint, so that the tree can be built without a search for each.</summary>
 /// <remarks>
 /// Comparing keys would miss the CPU cache at every step, so the sort works on numbers, with 12 temporary bytes for each key. A key's digit is the next
-/// seven bytes of its key after the prefix that all keys of the run share, followed by the number of bytes that are left, 8 standing for more than seven.
+/// seven bytes after the prefix that all keys of the run share, followed by the number of bytes that are left, 8 standing for more than seven.
 /// Keys with equal digits form a run that is sorted in the same way:
 /// <code>
 ///  key                 first digit     second digit
