@@ -25,7 +25,7 @@ internal readonly record struct MemoryCost(ClientResource Resource, int Bytes, i
     /// <summary>With OpenSSL's state after the handshake.</summary>
     public static MemoryCost TlsConnection => new(ClientResource.Connections, 44 * KiB, 32 * KiB);
 
-    /// <summary>What OpenSSL keeps once a connection has received a large record, and again once it has sent one.</summary>
+    /// <summary>A buffer that OpenSSL keeps once a connection has received a large record, and another once it has sent one.</summary>
     public static MemoryCost TlsBuffer => new(ClientResource.Connections, 20 * KiB, 20 * KiB) { IsGrowth = true };
 
     /// <summary>A call with a watch stream's actors, which locks and elections use too.</summary>

@@ -9,7 +9,7 @@ namespace Kv.Actors.Model;
 /// <param name="Checksum">CRC-32C of the value, for one in a file.</param>
 internal readonly record struct ValuePlace(object Holder, long Offset, int Length, uint Checksum = 0)
 {
-    /// <summary>Where the value begins in the array or the window.</summary>
+    /// <summary>The offset of the value in the array or the window.</summary>
     public int OffsetInHolder => checked((int)(Offset - StartOf(Holder)));
 
     /// <summary>Returns the offset at which an array or a window begins.</summary>

@@ -16,7 +16,7 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
 
     public static KeyCapacity Unlimited { get; } = new(long.MaxValue, long.MaxValue);
 
-    /// <summary>What a lease counts towards the limit; 0 if the operator has set a limit for keys or for leases, which keeps them apart.</summary>
+    /// <summary>The bytes that a lease counts towards the limit; 0 if the operator has set a limit for keys or for leases, which keeps them apart.</summary>
     public int BytesPerLease { get; init; }
 
     /// <summary>The most memory of the keys of two states.</summary>
