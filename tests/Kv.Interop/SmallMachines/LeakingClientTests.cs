@@ -58,7 +58,7 @@ public sealed class LeakingClientTests : IDisposable
     public async Task All_leaks_together_are_refused_at_the_operator_s_limits_beside_a_nearly_full_store()
     {
         var limits = $"max-connections = {MaxConnections}, max-streams = 1024, max-watchers = 16384, max-leases = 24576";
-        await using var member = new SmallMember(hocon: $"kv.limits {{ {limits} }}, kv.zookeeper.max-watch-bytes = 6MiB");
+        await using var member = new SmallMember(hocon: $"kv.limits {{ {limits} }}\nkv.zookeeper.max-watch-bytes = 6MiB");
         await member.Server.LaunchAsync();
         using var other = new StoreClient(member.Server);
         using var leaker = new StoreClient(member.Server, Leaker);
