@@ -54,24 +54,28 @@ public sealed class SmallStoreTests
         await using var member = new SmallMember();
         await member.Server.LaunchAsync();
         using var client = new StoreClient(member.Server);
-        var refused = await Assert.ThrowsAsync<RpcException>(async () =>
-        {
-            for (var round = 0; round < 2000; round++)
-            {
-                await client.PutAsync(keys: 2000, valueBytes: 20, perTxn: 125);
-            }
-        });
+        await RewriteAsync(rounds: 750);
+        var earlier = (await client.CountAsync()).Header.Revision;
+        var refused = await Assert.ThrowsAsync<RpcException>(() => RewriteAsync(rounds: 1000));
         Assert.Equal("etcdserver: mvcc: database space exceeded", refused.Status.Detail);
         await CtlAsync(member.Server, "snapshot", "save", Path.Combine(member.Server.Scratch, "saved.db"));
         await member.KillAndRestartAsync();
 
         using var later = new StoreClient(member.Server);
-        var old = await later.Keys.RangeAsync(new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End, Revision = 12_001 });
+        var old = await later.Keys.RangeAsync(new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End, Revision = earlier });
         Assert.Equal(2000, old.Kvs.Count(static kv => kv is { Version: 750, Value.Length: 20 }));
         await later.CompactAsync();
         await CtlAsync(member.Server, "defrag");
         await Eventually.HoldsAsync(async () => await CtlAsync(member.Server, "alarm", "list") == "");
         await later.AssertServedAsync();
+
+        async Task RewriteAsync(int rounds)
+        {
+            for (var round = 0; round < rounds; round++)
+            {
+                await client.PutAsync(keys: 2000, valueBytes: 20, perTxn: 125);
+            }
+        }
     }
 
     [InteropFact("memory-limit", "etcdctl")]
