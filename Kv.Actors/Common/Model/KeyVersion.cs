@@ -43,7 +43,9 @@ public sealed class KeyVersion
     /// <summary>Creates a version whose value is at an offset of an array or a window, or at an index of a <see cref="ValueTable"/>.</summary>
     internal KeyVersion(byte[] key, in VersionFields fields, object holder, int offset)
     {
-        var (mod, createRevision, version, lease) = (fields.Revision, fields.CreateRevision, fields.Version, fields.Lease);
+        var mod = fields.Revision;
+        var createRevision = fields.CreateRevision;
+        var version = fields.Version;
         _holder = holder;
         _offset = offset;
         ValueLength = fields.ValueLength;
@@ -51,13 +53,13 @@ public sealed class KeyVersion
         ModRevision = mod.Main;
         Sub = mod.Sub;
         var sinceCreate = (ulong)(mod.Main - createRevision);
-        if (lease.IsNone && (version == 0 ? createRevision == 0 : version is > 0 and <= int.MaxValue && sinceCreate <= uint.MaxValue))
+        if (fields.Lease.IsNone && (version == 0 ? createRevision == 0 : version is > 0 and <= int.MaxValue && sinceCreate <= uint.MaxValue))
         {
             (_key, _version, _sinceCreate) = (key, (int)version, (uint)sinceCreate);
         }
         else
         {
-            (_key, _version) = (new WideFields(createRevision, version, lease) { Key = key }, IsWide);
+            (_key, _version) = (new WideFields(createRevision, version, fields.Lease) { Key = key }, IsWide);
         }
     }
 
