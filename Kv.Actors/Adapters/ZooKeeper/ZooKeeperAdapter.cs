@@ -1,6 +1,7 @@
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Actors.Adapters.ZooKeeper.Maintenance;
+using Kv.Actors.Adapters.ZooKeeper.Watches;
 using Kv.Actors.Settings;
 using Kv.Actors.ZooKeeperTree;
 
@@ -21,6 +22,11 @@ internal sealed class ZooKeeperAdapter
         Services.Metrics.Watches.From(() => Services.Dispatcher.Watches.Count);
         Services.Metrics.Sessions.From(() => Tree.SessionCount);
         Services.Metrics.Nodes.From(() => Tree.NodeCount);
+        if (!settings.SharesWatchMemory)
+        {
+            store.Node.Refusals.Publish(WatchTable.Limit, () => Services.Dispatcher.Watches.Bytes, () => settings.MaxWatchBytes);
+        }
+
         MaintenanceActorSetup.Start(Services);
     }
 

@@ -8,6 +8,8 @@ namespace Kv.Actors.Settings;
 /// <summary>Settings of ZooKeeper's client protocol, apart from its listeners.</summary>
 internal sealed record ZooKeeperSettings
 {
+    public const string MaxWatchBytesKey = "kv.zookeeper.max-watch-bytes";
+
     /// <summary>The room that a log entry needs beside a request, for the caller's ids.</summary>
     public const int EntryOverheadBytes = 2 * Identities.MaxBytes;
 
@@ -65,8 +67,8 @@ internal sealed record ZooKeeperSettings
             MaxSessionTimeout = AtMost(config, "kv.zookeeper.max-session-timeout", TimeSpan.FromDays(7)),
             MaxRequestBytes = (int)Math.Min(Bytes(config, "kv.zookeeper.max-request-bytes", 1024), 1 << 30),
             MaxConnectionsPerAddress = AtLeast(config, "kv.zookeeper.max-connections-per-address", 0),
-            MaxWatchBytes = BytesOrAuto(config, "kv.zookeeper.max-watch-bytes", 0, memory.TreeWatchBytes),
-            SharesWatchMemory = IsAuto(config, "kv.zookeeper.max-watch-bytes"),
+            MaxWatchBytes = BytesOrAuto(config, MaxWatchBytesKey, 0, memory.SharedBytes),
+            SharesWatchMemory = IsAuto(config, MaxWatchBytesKey),
             MaxHistoryBytes = Bytes(config, "kv.zookeeper.max-history-bytes", 0),
             SweepInterval = Time(config, "kv.zookeeper.sweep-interval", TimeSpan.FromMilliseconds(100)),
             SuperDigest = config.GetString("kv.zookeeper.super-digest") is var digest && (digest.Length == 0 || IsDigest(digest))

@@ -71,6 +71,7 @@ public sealed class LeakingClientTests : IDisposable
 
         await AssertGetsWatchersAsync(other);
         await LeakTreeWatchesAsync(member);
+        await member.Server.LogHasAsync("at the limit of zookeeper-watch-bytes, which is set by kv.zookeeper.max-watch-bytes");
         await AssertRefusedAsync("kv.limits.max-leases", Parallel.ForAsync(
             0, 100_000, new ParallelOptions { MaxDegreeOfParallelism = 100 },
             async (_, _) => await leaker.Leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 3600 }, cancellationToken: CancellationToken.None)));

@@ -1,4 +1,6 @@
+using Kv.Actors.Adapters.ZooKeeper.Watches;
 using Kv.Actors.Model;
+using Kv.Actors.Settings;
 using Kv.Actors.ZooKeeperTree;
 using Kv.Actors.ZooKeeperTree.Wire;
 
@@ -50,6 +52,11 @@ internal sealed partial class ClientConnection
         catch (InvalidDataException)
         {
             error = ZooError.Marshalling;
+        }
+
+        if (error == ZooError.QuotaExceeded && Account is null)                // the account reports its own refusals
+        {
+            _services.Store.Node.Refusals.Report(WatchTable.Limit, ZooKeeperSettings.MaxWatchBytesKey, Requester.Name);
         }
 
         if (error == ZooError.None)

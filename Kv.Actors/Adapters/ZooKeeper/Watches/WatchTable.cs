@@ -11,6 +11,9 @@ internal sealed class WatchTable(long maxBytes)
     /// <summary>The memory that every watcher may use, so that one client cannot take watches away from the others.</summary>
     public const int ShareBytes = 64 * 1024;
 
+    /// <summary>The name of the table's own limit in metrics and log lines.</summary>
+    public const string Limit = "zookeeper-watch-bytes";
+
     private readonly Dictionary<string, Dictionary<IWatcher, WatchKinds>> _byPath = new(StringComparer.Ordinal);
 
     // Recursive watches have their own table, so that an event does not visit the other watches on its ancestors.
@@ -22,6 +25,9 @@ internal sealed class WatchTable(long maxBytes)
 
     /// <summary>The number of pairs of watcher and path.</summary>
     public int Count { get; private set; }
+
+    /// <summary>The memory of all watches.</summary>
+    public long Bytes => _bytes;
 
     public int PathCount => _byPath.Count + _recursive.Count;
 
