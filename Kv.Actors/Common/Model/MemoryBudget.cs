@@ -12,7 +12,7 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>The peak of the keys as a multiple of their limit. A deletion or a snapshot doubles them, and writes in progress pass the limit.</summary>
     public const double PeakFactor = 2.15;
 
-    private const long KiB = 1 << 10, MiB = 1 << 20, OwnMebibytes = 8;
+    private const long KiB = 1 << 10, MiB = 1 << 20, OwnBytes = 8 * MiB;
 
     /// <summary>.NET allows the heap three quarters of a container's limit, or else the machine's memory.</summary>
     public static MemoryBudget OfProcess { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)
@@ -24,7 +24,7 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     public bool IsSmall => HeapBytes < 1024 * MiB;
 
     /// <summary>Keys, their versions and leases: a third, because deleting all keys beside a watcher takes 2.3 times as much.</summary>
-    public long KeyBytes => Math.Max(HeapBytes / 4, (HeapBytes - (OwnMebibytes * MiB)) / 3);
+    public long KeyBytes => Math.Clamp((HeapBytes - OwnBytes) / 3, HeapBytes / 4, (HeapBytes - BufferBytes) / 2);
 
     /// <summary>The most keys and versions with which a member still runs, although it accepts no more.</summary>
     public long MaxKeyBytes => Math.Max(SharedBytes - ValueBytes, (long)(KeyBytes * PeakFactor));
@@ -57,8 +57,6 @@ internal readonly record struct MemoryBudget(long HeapBytes)
 
     public long LongWatchKeyBytes => Part(64, most: 64 * MiB);
 
-    public long TreeWatchBytes => Part(32, most: 256 * MiB);
-
     /// <summary>The part of the heap that the <see cref="MemoryAccount"/> shares. The rest is for its reserves and for the garbage collector.</summary>
     public long SharedBytes => HeapBytes / 4 * 3;
 
@@ -83,11 +81,19 @@ internal readonly record struct MemoryBudget(long HeapBytes)
 
     public int WaitingWrites => Math.Min(OnePer(32 * KiB), 100_000);
 
+    /// <summary>The memory that must fit beside two copies of the keys.</summary>
+    private long BufferBytes => ValueBytes + BacklogBytes + ResponseBytes + ResponseExcessBytes;
+
     /// <summary>Returns a container's memory limit in MiB with which <see cref="KeyBytes"/> is at least so large, in either build of the program.</summary>
     public static long MebibytesForKeys(long keyBytes)
     {
         var keys = ((keyBytes - 1) / MiB) + 1;
-        var heap = Math.Min(keys * 4, (keys * 3) + OwnMebibytes);
+        var heap = keys * 3;
+        while (heap < long.MaxValue / MiB && new MemoryBudget(heap * MiB).KeyBytes < keyBytes)
+        {
+            heap++;
+        }
+
         return heap + Math.Max((heap + 2) / 3, 96);
     }
 

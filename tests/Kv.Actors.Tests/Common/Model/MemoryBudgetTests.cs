@@ -27,10 +27,10 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
-    public void Two_copies_of_the_keys_fit_beside_the_reserves_of_values_backlog_and_responses() => Assert.All(Enumerable.Range(1, 2000), static step =>
+    public void Two_copies_of_the_keys_fit_beside_the_values_the_backlog_and_the_responses() => Assert.All(Enumerable.Range(1, 2000), static step =>
     {
         var budget = new MemoryBudget(step * (32L << 20));
-        var sum = (2 * budget.KeyBytes) + budget.LeastValueBytes + budget.BacklogBytes + budget.TransitReserveBytes + budget.ResponseExcessBytes;
+        var sum = (2 * budget.KeyBytes) + budget.ValueBytes + budget.BacklogBytes + budget.ResponseBytes + budget.ResponseExcessBytes;
         Assert.InRange(sum, budget.HeapBytes / 2, budget.HeapBytes);
     });
 }
