@@ -164,6 +164,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
                 MaxMessageBytes = settings.MaxAppendBytes,
                 MaxInflightBytes = settings.MaxInflightBytes,
                 MaxUnsyncedBytes = settings.MaxUnsyncedBytes,
+                MaxBacklogBytes = settings.Memory.UnappliedLogBytes,
             },
             Random = new Prng((setup.Host.Seed ?? setup.Incarnations.Current.Value) ^ self),
             Store = store,

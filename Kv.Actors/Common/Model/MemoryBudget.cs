@@ -40,6 +40,9 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>Log entries that wait for an upload, or for the end of a snapshot transfer.</summary>
     public long BacklogBytes => Part(12, most: 256 * MiB);
 
+    /// <summary>Log entries that wait for a follower's store. A checkpoint copies them into one array.</summary>
+    public long UnappliedLogBytes => Part(24, most: 512 * MiB);
+
     /// <summary>One response that is built whole, as those of Consul's catalog are.</summary>
     public long ResponseBytes => HeapBytes / 8;
 

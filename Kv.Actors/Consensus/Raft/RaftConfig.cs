@@ -32,6 +32,9 @@ public sealed record RaftConfig
     /// <summary>Limit of the bytes of entries that wait for this node's disk. Beyond it, the node commits and applies only entries on its own disk.</summary>
     internal long MaxUnsyncedBytes { get; init; } = 16 << 20;
 
+    /// <summary>Limit of the bytes of unapplied entries. Beyond it, a follower acknowledges no more until its state machine catches up.</summary>
+    internal long MaxBacklogBytes { get; init; } = long.MaxValue;
+
     /// <summary>Limit of append messages to one follower without an answer.</summary>
     public int MaxInflightMessages { get; init; } = 512;
 

@@ -3,6 +3,7 @@ namespace Kv.Actors.Raft;
 public sealed partial class RaftCore
 {
     private bool _toldCommitCanWait;
+    private ulong _delayedAcknowledgement;             // the index to acknowledge when the state machine has caught up; 0 for none
 
     /// <summary>Whether nothing on this node waits for commits. As a follower, it reports this to the leader with each acknowledgement.</summary>
     public bool CommitCanWait { get; set; }
@@ -13,6 +14,9 @@ public sealed partial class RaftCore
     /// <summary>The time of the current or the last write if it is a long one, otherwise 0. A follower reports it instead, if it is the longer time.</summary>
     internal ulong LongWriteMicroseconds { get; set; }
 
+    /// <summary>Whether the log must stop growing until more is applied. Uncommitted entries alone do not stop it, or they would never be committed.</summary>
+    private bool IsApplyBehind => _log.BacklogBytes > _config.MaxBacklogBytes && _log.Applied < _log.Committed;
+
     /// <summary>
     /// Asks the leader to report commits immediately from now on, because this node has a subscriber to changes. Has no effect if the leader already does.
     /// </summary>
@@ -21,7 +25,7 @@ public sealed partial class RaftCore
         CommitCanWait = false;
         if (_toldCommitCanWait && Role == Role.Follower && Leader != RaftConfig.None)
         {
-            SendLate(Accept(Leader, _log.Committed));
+            Acknowledge(_log.Committed);
         }
     }
 
@@ -84,15 +88,14 @@ public sealed partial class RaftCore
 
     private void AcceptEntries(RaftMessage.Append append)
     {
-        RaftMessage reply;
         if (append.PrevIndex < _log.Committed)
         {
             // The append is late or repeated. Up to the commit index, the logs match in any case.
-            reply = Accept(append.From, _log.Committed);
+            Acknowledge(_log.Committed);
         }
         else if (_log.TryAppend(append.PrevIndex, append.PrevTerm, append.PrevElection, append.Entries, append.Commit, out var lastNew))
         {
-            reply = Accept(append.From, lastNew);
+            Acknowledge(lastNew);
             LearnLeaderLog(lastNew, append.LeaderDurable);
         }
         else
@@ -103,17 +106,37 @@ public sealed partial class RaftCore
                 ? _log.Terms.At(append.PrevIndex)?.FirstIndex - 1 ?? _log.Committed
                 : Math.Min(append.PrevIndex, _log.LastIndex);
             var (hint, hintTerm) = _log.FindConflictByTerm(last, append.PrevTerm);
-            reply = new RaftMessage.AppendRejected(append.PrevIndex, hint, hintTerm) { From = _id, To = append.From, Term = Term };
+            SendLate(new RaftMessage.AppendRejected(append.PrevIndex, hint, hintTerm) { From = _id, To = append.From, Term = Term });
+        }
+    }
+
+    /// <summary>Acknowledges entries, or delays that while the state machine is behind. The leader then sends no more than its window.</summary>
+    private void Acknowledge(ulong index)
+    {
+        _delayedAcknowledgement = Math.Max(_delayedAcknowledgement, index);
+        if (IsApplyBehind)
+        {
+            return;
         }
 
+        var accepted = Accept(Leader, _delayedAcknowledgement);
+        _delayedAcknowledgement = 0;
+
         // Many appends can arrive during one write. One acknowledgement covers them all.
-        if (reply is RaftMessage.AppendAccepted accepted && _late is [.., RaftMessage.AppendAccepted earlier]
-            && (earlier.To, earlier.Term) == (accepted.To, accepted.Term) && earlier.Index <= accepted.Index)
+        if (_late is [.., RaftMessage.AppendAccepted earlier] && (earlier.To, earlier.Term) == (accepted.To, accepted.Term) && earlier.Index <= accepted.Index)
         {
             _late.RemoveAt(_late.Count - 1);
         }
 
-        SendLate(reply);
+        SendLate(accepted);
+    }
+
+    private void AcknowledgeDelayed()
+    {
+        if (_delayedAcknowledgement > 0 && Leader != RaftConfig.None)
+        {
+            Acknowledge(_delayedAcknowledgement);
+        }
     }
 
     /// <summary>Installs a snapshot, unless it has nothing new or does not include this node.</summary>

@@ -89,7 +89,7 @@ public sealed partial class RaftCore
         CommitWithLeader();
     }
 
-    private void ForgetLeaderLog() => _leaderMatch = _leaderDurable = 0;
+    private void ForgetLeaderLog() => _leaderMatch = _leaderDurable = _delayedAcknowledgement = 0;
 
     /// <summary>Commits the entries on both disks. As on the leader, only an entry of this term commits by counting (Raft paper §5.4.2).</summary>
     /// <remarks>This assumes that both copies are synced, and that the leader reports an entry only if the two members are a quorum for it.</remarks>

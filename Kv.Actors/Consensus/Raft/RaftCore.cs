@@ -252,6 +252,7 @@ public sealed partial class RaftCore
     {
         _log.AppliedTo(index);
         LeaveJointIfDue();
+        AcknowledgeDelayed();
     }
 
     /// <summary>Records a durable snapshot of this node's state machine, which can be sent to followers that lag.</summary>

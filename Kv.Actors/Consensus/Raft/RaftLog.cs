@@ -68,6 +68,9 @@ public sealed class RaftLog
     /// <summary>Bytes of the entries that are not durable yet. Truncated entries count until the next write has ended.</summary>
     internal long UnsyncedBytes => _unhandedBytes + _handedBytes;
 
+    /// <summary>Bytes of the entries after <see cref="Applied"/>.</summary>
+    internal long BacklogBytes { get; private set; }
+
     /// <summary>The newest snapshot this node can send.</summary>
     public SnapshotMeta Snapshot { get; private set; } = SnapshotMeta.Empty;
 
@@ -130,6 +133,7 @@ public sealed class RaftLog
         _ring[(_head + _count) & (_ring.Length - 1)] = entry;
         _count++;
         _unhandedBytes += entry.Size;
+        BacklogBytes += entry.Size;
         if (entry.IsConfChange)
         {
             _confChanges.Add(entry.Index);
@@ -207,6 +211,7 @@ public sealed class RaftLog
         while (LastIndex >= index)
         {
             _count--;
+            BacklogBytes -= EntryAt(_count).Size;
             _ring[(_head + _count) & (_ring.Length - 1)] = null!;
         }
 
@@ -345,11 +350,9 @@ public sealed class RaftLog
 
         Assert(index <= Applying, $"applied {index}, but only {Applying} was handed out");
         // At or below the base index, a leader's snapshot has replaced the entries that were being applied.
-        for (var i = Applied + 1; index > BaseIndex && i <= index; i++)
-        {
-            UnappliedBytes -= this[i].Size;
-        }
-
+        var bytes = index > BaseIndex ? SizeOf(Applied + 1, index) : 0;
+        UnappliedBytes -= bytes;
+        BacklogBytes -= bytes;
         Applied = index;
     }
 
@@ -454,14 +457,26 @@ public sealed class RaftLog
     internal void RecoverApplied(ulong applied)
     {
         Assert(applied >= Applied && applied <= Committed, $"applied {applied} is outside {Applied}..{Committed}");
+        BacklogBytes -= SizeOf(Applied + 1, applied);
         Applying = Applied = applied;
+    }
+
+    private long SizeOf(ulong first, ulong last)
+    {
+        var bytes = 0L;
+        for (var index = first; index <= last; index++)
+        {
+            bytes += this[index].Size;
+        }
+
+        return bytes;
     }
 
     private void Reset(SnapshotMeta meta)
     {
         Array.Clear(_ring);
         _head = _count = 0;
-        _unhandedBytes = _handedBytes = 0;
+        BacklogBytes = _unhandedBytes = _handedBytes = 0;
         _confChanges.Clear();
         _cached = default;
         BaseIndex = Stable = Handed = meta.Index;

@@ -124,6 +124,7 @@ public sealed class RaftInvariants(ulong origin = 0)
         Assert(log.Stable <= log.Handed && log.Handed <= log.LastIndex,
             $"{node.Id}: stable {log.Stable}, handed {log.Handed}, last {log.LastIndex} are out of order");
         Assert(log.BaseIndex <= log.Committed, $"{node.Id}: base {log.BaseIndex} beyond committed {log.Committed}");
+        Assert(log.Applied < log.LastIndex ? log.BacklogBytes >= 0 : log.BacklogBytes == 0, $"{node.Id}: the backlog has {log.BacklogBytes} bytes");
         Assert(node.Term >= seen.Term, $"{node.Id}: term fell from {seen.Term} to {node.Term}");
         Assert(log.Committed >= seen.Commit, $"{node.Id}: commit fell from {seen.Commit} to {log.Committed}");
         Assert(log.Applied >= seen.Applied, $"{node.Id}: applied fell from {seen.Applied} to {log.Applied}");

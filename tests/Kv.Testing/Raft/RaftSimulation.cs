@@ -189,6 +189,7 @@ public sealed partial class RaftSimulation
     private RaftConfig RandomConfig()
     {
         var messageBytes = _random.NextInt(3) switch { 0 => 1, 1 => 200, _ => 1 << 20 };
+        var backlogBytes = _random.NextInt(3) switch { 0 => 0, 1 => 100, _ => 1 << 20 };
         return new RaftConfig
         {
             Id = 1,
@@ -200,6 +201,7 @@ public sealed partial class RaftSimulation
             MaxInflightBytes = _random.NextBool(0.3) ? messageBytes * 2 : 0,
             MaxUnappliedBytes = _random.NextBool(0.3) ? 1 : 1 << 20,
             MaxUnsyncedBytes = _random.NextInt(4) switch { 0 => 0, 1 => 100, _ => 1 << 20 },
+            MaxBacklogBytes = messageBytes > 1 ? backlogBytes : 1 << 20,       // applying one entry for each round trip is slower than the proposals
             StepDownOnRemoval = _random.NextBool(0.5),
         };
     }

@@ -10,12 +10,22 @@ internal sealed class CoreCluster
     private readonly Dictionary<ulong, Ready> _writes = [];
     private readonly List<RaftMessage> _sent = [];
     private readonly List<(ulong Node, ReadState Read)> _reads = [];
+    private readonly HashSet<ulong> _pausedStores = [];
 
-    public CoreCluster(ConfState conf, long maxUnsyncedBytes = 1 << 20)
+    public CoreCluster(ConfState conf, long maxUnsyncedBytes = 1 << 20, long maxBacklogBytes = long.MaxValue, long windowBytes = 1 << 20)
     {
         foreach (var id in conf.Members)
         {
-            var core = new RaftCore(new RaftConfig { Id = id, PreVote = false, MaxUnsyncedBytes = maxUnsyncedBytes }, new Prng(id));
+            var config = new RaftConfig
+            {
+                Id = id,
+                PreVote = false,
+                MaxUnsyncedBytes = maxUnsyncedBytes,
+                MaxBacklogBytes = maxBacklogBytes,
+                MaxMessageBytes = windowBytes,
+                MaxInflightBytes = windowBytes,
+            };
+            var core = new RaftCore(config, new Prng(id));
             core.Restore(new SnapshotMeta(10, 1, conf), new HardState(1, 0, 10), default);
             core.Start();
             _cores.Add(id, core);
@@ -26,6 +36,15 @@ internal sealed class CoreCluster
     }
 
     public RaftCore this[ulong id] => _cores[id];
+
+    public void PauseStore(ulong id) => _pausedStores.Add(id);
+
+    /// <summary>Applies the entries that wait for a node's state machine. They must include no membership change.</summary>
+    public void ResumeStore(ulong id)
+    {
+        _pausedStores.Remove(id);
+        this[id].Applied(this[id].Log.Applying);
+    }
 
     /// <summary>Delivers the messages from one node to another, without completing a write.</summary>
     /// <param name="change">Changes each message on its way.</param>
@@ -106,8 +125,13 @@ internal sealed class CoreCluster
         this[id].Advance(ready);
     }
 
-    private static void Apply(RaftCore core, LogSlice entries)
+    private void Apply(RaftCore core, LogSlice entries)
     {
+        if (_pausedStores.Contains(core.Id))
+        {
+            return;
+        }
+
         foreach (var entry in entries)
         {
             if (entry.IsConfChange)
