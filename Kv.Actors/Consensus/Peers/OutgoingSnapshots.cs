@@ -26,9 +26,13 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     public bool IsIdle => _snapshots.Count == 0 && _sources.Count == 0 && !_opening;
 
     /// <summary>The index from which the log must be kept, so that members that are receiving a snapshot do not need a second one; 0 for none.</summary>
-    /// <remarks>It includes waiting transfers, because the log grows while their checkpoint is written.</remarks>
-    public ulong HeldIndex =>
-        _sources.Select(static source => source.Meta.Index).Concat(Waiting.Select(static snapshot => snapshot.Index)).DefaultIfEmpty().Min();
+    /// <remarks>
+    /// It includes waiting transfers, because the log grows while their checkpoint is written. A delivered file counts only until the next request, which
+    /// would otherwise begin with its limit of retained bytes used up.
+    /// </remarks>
+    public ulong HeldIndex => _snapshots.Count > 0
+        ? _snapshots.Values.Min(static snapshot => snapshot.Index)
+        : _sources.Select(static source => source.Meta.Index).LastOrDefault();
 
     private IEnumerable<OutgoingSnapshot> Waiting => _snapshots.Values.Where(static snapshot => snapshot.Stage == OutgoingStage.Waiting);
 

@@ -71,6 +71,16 @@ public sealed class OutgoingSnapshotsTests : IDisposable
     }
 
     [Fact]
+    public void A_second_snapshot_holds_the_log_from_its_own_index()
+    {
+        var (two, source) = Begin();
+        two.Offer(At(1));
+        _snapshots.Acknowledge(Ack(source, SnapshotState.Stored), At(5));
+        _snapshots.Want(Wanted(2, index: 9000), At(6));
+        Assert.Equal(9000UL, _snapshots.HeldIndex);
+    }
+
+    [Fact]
     public void The_log_is_held_from_the_request_until_the_transfer_fails()
     {
         _snapshots.Want(Wanted(2, index: 5), At(0));
