@@ -25,9 +25,9 @@ internal sealed partial class StoreActor
             return;
         }
 
-        if (_machine.Root.Takeover.IsActive && capacity.BytesOf(stats) > capacity.MaxBytes)        // no alarm stops the other cluster's writes
+        if (_machine.Root.Takeover.IsActive)
         {
-            throw new KeysDoNotFitException(capacity.Describe(capacity.BytesOf(stats)));
+            capacity.CheckTakeover(stats);
         }
 
         var limit = capacity.InCluster(_machine.Members, _setup.Member.Status.Self);
