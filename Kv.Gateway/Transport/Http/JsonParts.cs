@@ -79,10 +79,10 @@ internal sealed class JsonParts : IDisposable
         while (await TryMoveNextAsync().ConfigureAwait(false));
     }
 
-    /// <summary>Produces the whole document without sending it, and returns its size.</summary>
+    /// <summary>Produces the later parts without sending them, and returns their size with that of the current part.</summary>
     public async Task<long> MeasureAsync()
     {
-        var bytes = 0L;
+        long bytes = Current.Length;
         while (await TryMoveNextAsync().ConfigureAwait(false))
         {
             bytes += Current.Length;

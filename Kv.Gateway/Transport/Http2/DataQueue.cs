@@ -19,8 +19,8 @@ internal sealed class DataQueue
     /// <summary>Number of queued bytes, including those not encoded yet.</summary>
     public int Length => _encoded + (_rest?.Length ?? 0);
 
-    /// <summary>Number of queued bytes that are already encoded.</summary>
-    public int EncodedBytes => _encoded;
+    /// <summary>The size of the arrays with encoded bytes. Each is kept until its last byte is taken.</summary>
+    public long ArrayBytes { get; private set; }
 
     /// <summary>Memory that the queue holds, in bytes.</summary>
     public long HeldBytes => _encoded + (_rest?.HeldBytes ?? 0);
@@ -101,11 +101,14 @@ internal sealed class DataQueue
     {
         _arrays.Enqueue((rented, length));
         _encoded += length;
+        ArrayBytes += rented.Length;
     }
 
     private void Drop()
     {
-        PooledArrays.Return(_arrays.Dequeue().Array);
+        var array = _arrays.Dequeue().Array;
+        ArrayBytes -= array.Length;
+        PooledArrays.Return(array);
         _taken = 0;
     }
 }

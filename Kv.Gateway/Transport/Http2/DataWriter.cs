@@ -132,13 +132,13 @@ internal sealed class DataWriter : IBufferWriter<byte>
 
         if (_current == _short)
         {
-            var longer = ArrayPool<byte>.Shared.Rent(Math.Max(_written + sizeHint, ArrayBytes));
+            var longer = PooledArrays.Rent(Math.Max(_written + sizeHint, ArrayBytes));
             Short.CopyTo(longer);
             _current = longer;
             return;
         }
 
         _full.Add((_current, _written));
-        (_before, _current, _written) = (_before + _written, ArrayPool<byte>.Shared.Rent(Math.Max(sizeHint, ArrayBytes)), 0);
+        (_before, _current, _written) = (_before + _written, PooledArrays.Rent(Math.Max(sizeHint, ArrayBytes)), 0);
     }
 }

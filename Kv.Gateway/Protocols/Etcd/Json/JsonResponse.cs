@@ -18,7 +18,7 @@ namespace Kv.Gateway.Json;
 /// </remarks>
 internal sealed class JsonResponse(HttpContext http, MethodDescriptor method)
 {
-    /// <summary>A message exists as bytes and as JSON, and both again while it is measured.</summary>
+    /// <summary>A message exists as bytes and as JSON, and both leave garbage when it is measured.</summary>
     private const int Copies = 4;
 
     /// <summary>Only Kestrel's HTTP/1 body has both features. A WebSocket, or middleware that encodes the body, replaces it and must not get chunks.</summary>
@@ -59,9 +59,8 @@ internal sealed class JsonResponse(HttpContext http, MethodDescriptor method)
             await WaitForMemoryAsync((long)Copies * message.Length).ConfigureAwait(false);
         }
 
-        using var parts = PartsOf(message);
-        parts.MoveNext();
-        var chunkBytes = _writesChunks && !parts.IsLast ? await MeasureAsync(message).ConfigureAwait(false) : parts.Current.Length;
+        var (begun, chunkBytes) = await BeginAsync(message).ConfigureAwait(false);
+        using var parts = begun;
         SetHeaders();
         IsWithinMessage = true;
         if (!_writesChunks)
@@ -147,13 +146,31 @@ internal sealed class JsonResponse(HttpContext http, MethodDescriptor method)
         }
     }
 
-    private async Task<long> MeasureAsync(LongMessage message)
+    /// <summary>Produces the first part, and measures a chunk that has more. Only one conversion exists at a time, because each holds a whole value.</summary>
+    private async ValueTask<(JsonParts Parts, long ChunkBytes)> BeginAsync(LongMessage message)
     {
-        using var parts = PartsOf(message);
-        return await parts.MeasureAsync().ConfigureAwait(false);
+        var parts = FirstPartOf(message);
+        if (!_writesChunks || parts.IsLast)
+        {
+            return (parts, parts.Current.Length);
+        }
+
+        long chunkBytes;
+        using (parts)
+        {
+            chunkBytes = await parts.MeasureAsync().ConfigureAwait(false);
+        }
+
+        return (FirstPartOf(message), chunkBytes);
     }
 
-    private JsonParts PartsOf(LongMessage message) => new(http, json => Write(json, message), JsonBody.Format, endsLine: IsStream);
+    /// <remarks>If this throws, nothing has been charged.</remarks>
+    private JsonParts FirstPartOf(LongMessage message)
+    {
+        var parts = new JsonParts(http, json => Write(json, message), JsonBody.Format, endsLine: IsStream);
+        parts.MoveNext();
+        return parts;
+    }
 
     private IEnumerable<long> Write(Utf8JsonWriter json, LongMessage message)
     {
@@ -167,7 +184,7 @@ internal sealed class JsonResponse(HttpContext http, MethodDescriptor method)
         var fields = new JsonMessageWriter(json, bytes, method.OutputType);
         while (fields.WriteNext())
         {
-            yield return bytes.EncodedBytes;                   // the transport counts the message itself
+            yield return bytes.ArrayBytes;                     // the transport counts the message itself
         }
 
         if (IsStream)

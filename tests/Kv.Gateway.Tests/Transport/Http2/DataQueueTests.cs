@@ -44,6 +44,17 @@ public sealed class DataQueueTests
         Assert.Equal((0, encoded), (queue.Length, data.Encoded));
     }
 
+    [Fact]
+    public void A_large_value_counts_whole_until_its_last_byte_is_taken()
+    {
+        var queue = new DataQueue();
+        queue.Add(new byte[1_000_000]);
+        queue.MoveTo(new ArrayBufferWriter<byte>(), 999_999);
+        Assert.Equal(1 << 20, queue.ArrayBytes);
+        queue.MoveTo(new ArrayBufferWriter<byte>(), 1);
+        Assert.Equal(0, queue.ArrayBytes);
+    }
+
     /// <summary>Produces the numbers from 0 upwards, in parts that are longer than requested.</summary>
     private sealed class Counted(int bytes) : IDeferredData
     {
