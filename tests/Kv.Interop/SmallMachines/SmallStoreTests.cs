@@ -83,7 +83,7 @@ public sealed class SmallStoreTests
     {
         using var otherLimit = new MemoryLimit(SmallMember.Mebibytes);
         using var limit = new MemoryLimit(SmallMember.Mebibytes);
-        await using var cluster = await ProcessCluster.StartAsync(3, "--snapshot-catchup-entries=1");
+        await using var cluster = await new ProcessCluster(3, configure: KeepNoLog).StartAsync();
         var leader = await cluster.LeaderAsync();
         var small = cluster.First(member => member != leader);
         foreach (var follower in cluster.Where(member => member != leader))
@@ -181,6 +181,14 @@ public sealed class SmallStoreTests
         Assert.Contains(true, listed);
         await Eventually.HoldsAsync(async () => await TryListAsync(await TreeSession.OpenAsync(member.ZooKeeperPort), "/large"));
         SmallMember.AssertSurvived(member.Server);
+    }
+
+    /// <summary>The log after an earlier snapshot is dropped too. Otherwise a member that has the entries up to that snapshot would load none.</summary>
+    private static void KeepNoLog(KvServer member)
+    {
+        var settings = Path.Combine(member.Scratch, "no-log.conf");
+        File.WriteAllText(settings, "kv.raft.snapshot-log-retention-bytes = 1KiB");
+        member.UseFlags("--snapshot-catchup-entries=1", $"--hocon={settings}");
     }
 
     private static void KeepLongLog(KvServer member)
