@@ -49,7 +49,8 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     public void WriteSegments(Action<IDiskFile> sync, Action<string> log)
     {
         var (kept, added) = FindChanges(log);
-        var rewritten = ChooseRewrites(kept, added.Sum(static record => (long)KvWire.BoltBytes(record)));
+        var addedWeight = WeightOf(added);
+        var rewritten = ChooseRewrites(kept, addedWeight);
         RequireRoomFor(added);
         store.RaiseFormat();
         for (var i = 0; i < kept.Count;)
@@ -66,10 +67,10 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
                 records.AddRange(LiveRecords(kept[i]));
             }
 
-            _rewrittenBytes += Write(records, sync);
+            _rewrittenBytes += Write(records, WeightOf(records), sync);
         }
 
-        Write(added, sync);
+        Write(added, addedWeight, sync);
         _last = added.Count > 0 ? added[^1].Revision : _previous.Last;
         store.Files.Disk.SyncDirectory(store.Files.Path);
     }
@@ -140,6 +141,8 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         var deadBytes = _previous.Segments.Sum(static segment => segment.Bytes) - _kept.Sum(static segment => segment.Bytes);
         return WithOverhead(_requiredBytes) + MeasureManifests(_kept) + Math.Max(0, MeasureRewrites(_kept) - deadBytes);
     }
+
+    private static long WeightOf(RecordList records) => records.Sum(static record => (long)KvWire.BoltBytes(record));
 
     private bool HasRewritesLeft()
     {
@@ -312,9 +315,8 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     }
 
     /// <summary>Writes records as segments of about equal size, and returns their bytes.</summary>
-    private long Write(RecordList records, Action<IDiskFile> sync)
+    private long Write(RecordList records, long totalWeight, Action<IDiskFile> sync)
     {
-        var totalWeight = records.Sum(static record => (long)KvWire.BoltBytes(record));
         var split = store.Planner.SplitWeight(totalWeight);
         var bytes = 0L;
         for (var next = 0; next < records.Count;)

@@ -41,8 +41,11 @@ internal sealed class KeyTree
     /// <summary>The current root; later changes may show in it until <see cref="Seal"/> is called.</summary>
     public KeyNode Root { get; private set; }
 
+    /// <summary>The number of live keys. The store asks several times for each entry, and the root would add up its children each time.</summary>
+    public int Live { get; private set; }
+
     /// <summary>Creates a tree from nodes with the stamp 0, as <see cref="KeyTreeBuilder"/> makes them.</summary>
-    public static KeyTree Of(KeyNode root) => new() { Root = root };
+    public static KeyTree Of(KeyNode root) => new() { Root = root, Live = root.Live };
 
     /// <summary>Makes everything reached from <see cref="Root"/> immutable; later changes copy.</summary>
     public void Seal() => _stamp++;
@@ -113,6 +116,7 @@ internal sealed class KeyTree
         Require(_found);
         var change = (live ? 1 : 0) - (_leaf.IsLive(_index) ? 1 : 0);
         _leaf.Replace(_index, slot, live);
+        Live += change;
         if (change != 0)
         {
             for (var level = 0; level < _depth; level++)
@@ -129,6 +133,7 @@ internal sealed class KeyTree
         KeyNode node = _leaf;
         var (target, index, right) = Room(node, _index);
         ((LeafNode)target).Insert(index, slot, live);
+        Live += live ? 1 : 0;
         for (var level = _depth - 1; level >= 0; level--)
         {
             var branch = _path[level];
@@ -163,6 +168,7 @@ internal sealed class KeyTree
         Require(_found);
         var live = _leaf.IsLive(_index) ? 1 : 0;
         _leaf.RemoveAt(_index);
+        Live -= live;
         KeyNode node = _leaf;
         for (var level = _depth - 1; level >= 0; level--)
         {

@@ -49,7 +49,7 @@ public sealed partial class MvccStore
     public Revision LastRecord => _history.Last;
 
     /// <summary>Counts and sizes, published or not. Writer only.</summary>
-    public MvccStats Stats => new(_tree.Root.Live, _records, _recordBytes)
+    public MvccStats Stats => new(_tree.Live, _records, _recordBytes)
     {
         EventBytes = _eventBytes,
         Leases = _leases,

@@ -137,6 +137,7 @@ public sealed class KeyTreeTests
             tree.Seal();
             AssertShape(tree.Root, isRoot: true);
             Assert.Equal(model.Count, tree.Root.Live);
+            Assert.Equal(model.Count, tree.Live);
         }
 
         Assert.All(model, i => Assert.NotNull(KeyTree.Find(tree.Root, Bytes($"{i:d6}"))));
