@@ -122,6 +122,28 @@ public sealed partial class KubernetesTests : IDisposable
         Assert.Equal("ok", await kube.Client.GetStringAsync(new Uri("/readyz", UriKind.Relative)));
     }
 
+    [InteropFact("kube-apiserver", "etcdctl")]
+    public async Task A_running_api_server_reloads_its_cache_and_continues_after_a_restore()
+    {
+        await using var store = await KvServer.StartAsync();
+        await using var kube = await KubeApiServer.StartAsync($"--etcd-servers={store.Url}");
+        await CreateAsync(kube, "/api/v1/namespaces", "work");
+        await CreateMapsAsync(kube, first: 0, count: 2);
+        await store.SaveAndRestartAsync();
+        await CreateMapsAsync(kube, first: 2, count: 2);
+        await UntilCachedAsync(maps: 4);
+
+        await store.RestoreAsync();
+        await UntilCachedAsync(maps: 2);
+        using var watch = await KubeWatch.OpenAsync(kube, Maps);
+        await CreateMapsAsync(kube, first: 4, count: 1);
+        Assert.Equal([MapName(4)], await watch.AddedAsync(1));
+        Assert.Equal([MapName(0), MapName(1), MapName(4)], await ListAsync(kube, Many));
+
+        Task UntilCachedAsync(int maps) => Eventually.ReturnsAsync(
+            () => kube.SendAsync(HttpMethod.Get, $"{Many}&resourceVersion=0"), list => list.Status == 200 && NamesOf(list.Answer).Count == maps);
+    }
+
     /// <summary>Reads all maps in pages of one revision, while another is created.</summary>
     /// <returns>The path of the second page.</returns>
     private static async Task<string> ReadInPagesAsync(KubeApiServer kube)

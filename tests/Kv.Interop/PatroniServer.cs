@@ -38,7 +38,8 @@ internal sealed class PatroniServer
 
     /// <summary>Starts Patroni.</summary>
     /// <param name="store">The section of Patroni's settings that names its store, as one line of YAML.</param>
-    public static async Task<PatroniServer> StartAsync(string name, string folder, string store)
+    /// <param name="modules">A folder with the Python modules of another release of Patroni; null for the installed one.</param>
+    public static async Task<PatroniServer> StartAsync(string name, string folder, string store, string? modules = null)
     {
         var server = new PatroniServer(Path.Combine(folder, name));
         Directory.CreateDirectory(server._folder);
@@ -61,11 +62,19 @@ internal sealed class PatroniServer
               parameters: { unix_socket_directories: "{{server._folder}}", fsync: "off" }
               pg_hba: [ "local all all trust", "host all all 127.0.0.1/32 trust", "host replication all 127.0.0.1/32 trust" ]
             """);
+        string[] program = ["patroni"];
+        if (modules is not null)
+        {
+            var copy = Path.Combine(server._folder, "modules");        // the user postgres cannot read root's cache
+            (await Command.RunAsync("cp", ["-r", modules, copy])).Succeeded();
+            program = ["env", $"PYTHONPATH={copy}", "/usr/bin/python3", "-m", "patroni"];
+        }
+
         (await Command.RunAsync("chown", ["-R", Environment.IsPrivilegedProcess ? "postgres:" : $"{Environment.UserName}:", folder])).Succeeded();
         // Uses a separate PID namespace, so that all processes end with Patroni.
         string[] owner = Environment.IsPrivilegedProcess ? ["--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
         string[] user = Environment.IsPrivilegedProcess ? [] : ["--map-current-user"];
-        var patroni = Command.Start("unshare", [.. user, "--pid", "--fork", "--mount-proc", "setpriv", .. owner, "--pdeathsig=KILL", "patroni", settings]);
+        var patroni = Command.Start("unshare", [.. user, "--pid", "--fork", "--mount-proc", "setpriv", .. owner, "--pdeathsig=KILL", .. program, settings]);
         patroni.OutputDataReceived += server.Keep;
         patroni.ErrorDataReceived += server.Keep;
         patroni.BeginOutputReadLine();

@@ -49,9 +49,32 @@ public sealed class PatroniTests : IAsyncLifetime
         Assert.Equal("1,2,3", await second.SqlAsync("select string_agg(n::text, ',' order by n) from t"));
     }
 
-    private async Task<PatroniServer> StartAsync(string name)
+    /// <summary>Patroni 4 ignores a member whose term is below one that it has seen.</summary>
+    [InteropFact("patroni", "patroni-4", "etcdctl")]
+    public async Task A_running_Patroni_4_continues_after_a_restore()
     {
-        var server = await PatroniServer.StartAsync(name, _folder, $"etcd3: {{ host: \"{_store.Endpoint}\" }}");
+        var server = await StartAsync("a", Environment.GetEnvironmentVariable("KV_INTEROP_PATRONI_4"));
+        await UntilAsync(server, "primary");
+        await server.SqlAsync("create table t (n int primary key)");
+        await _store.SaveAndRestartAsync();
+        await ReachesStoreAsync();
+
+        await _store.RestoreAsync();
+        await ReachesStoreAsync();
+        await UntilAsync(server, "primary");
+        await server.InsertAsync(1);
+        Assert.DoesNotContain("Cluster ID changed", server.Log, StringComparison.Ordinal);
+
+        Task ReachesStoreAsync()
+        {
+            var now = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
+            return Eventually.HoldsAsync(async () => await server.StoreLastSeenAsync() > now + 2, () => server.Log);
+        }
+    }
+
+    private async Task<PatroniServer> StartAsync(string name, string? modules = null)
+    {
+        var server = await PatroniServer.StartAsync(name, _folder, $"etcd3: {{ host: \"{_store.Endpoint}\" }}", modules);
         _servers.Add(server);
         return server;
     }

@@ -118,6 +118,16 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
         return byClock > highest ? byClock : highest + RevisionMargin;
     }
 
+    /// <summary>Computes a term for the first election that is higher than any term of earlier lineages; 0 if the terms simply continue.</summary>
+    /// <remarks>Clients such as Patroni ignore a member whose term is below one that they have seen with the same cluster id.</remarks>
+    /// <param name="lastTerm">The term of the last log entry: 1 after a restore, and etcd's own after a conversion.</param>
+    /// <param name="now">Unix milliseconds.</param>
+    public ulong FirstTerm(ulong lastTerm, long now)
+    {
+        var mayHaveMissedTerms = (IsPendingRestore && lastTerm <= 1) || (IsPending && Origin == LineageOrigin.Forced);
+        return mayHaveMissedTerms ? (ulong)Math.Max(FirstRevision, RevisionAbove(highest: 0, now)) : 0;
+    }
+
     /// <summary>Whether this lineage is known to have replaced another. Any restore or forced new cluster replaces data that has no lineage.</summary>
     public bool Replaces(Lineage other) =>
         other.Id == 0 ? !other.IsPending && Origin is not (LineageOrigin.Update or LineageOrigin.Bootstrap) : Ancestors.Contains(other.Id);

@@ -8,6 +8,11 @@ public sealed partial class RaftCore
     /// <summary>The current election timeout in ticks, drawn from [ElectionTicks, 2 ElectionTicks); less after <see cref="ReportEnded"/>.</summary>
     public int ElectionTimeoutTicks { get; private set; }
 
+    /// <summary>The lowest term for which this node campaigns, until it has heard from a leader. Raft allows any number of terms to be skipped.</summary>
+    internal ulong LeastTerm { get; set; }
+
+    private ulong NextTerm => Math.Max(Term + 1, LeastTerm);
+
     /// <summary>
     /// Starts an election now, as if the election timeout had passed. Has no effect on a leader, a learner, a node outside the
     /// configuration, one that waits for a snapshot, or one with committed but unapplied membership changes.
@@ -101,13 +106,13 @@ public sealed partial class RaftCore
         _electionElapsed = 0;
         ElectionTimeoutTicks = DrawElectionTimeout();
         _peers.ResetVotes();
-        AskForVotes(Term + 1, pre: true, transfer: false);
+        AskForVotes(NextTerm, pre: true, transfer: false);
         CountVote(_id, granted: true);
     }
 
     private void BeginVote(bool transfer)
     {
-        Reset(Term + 1);
+        Reset(NextTerm);
         Role = Role.Candidate;
         Vote = _id;
         _selfVoteTerm = Term;                          // counts once the batch with this vote is durable
@@ -210,7 +215,7 @@ public sealed partial class RaftCore
 
         switch (message)
         {
-            case RaftMessage.VoteReply { Pre: true, Granted: true } grant when grant.Term != Term + 1:
+            case RaftMessage.VoteReply { Pre: true, Granted: true } grant when grant.Term != NextTerm:
                 break;                                 // for an earlier campaign
             case RaftMessage.VoteReply reply when reply.Pre == (Role == Role.PreCandidate):
                 CountVote(reply.From, reply.Granted);

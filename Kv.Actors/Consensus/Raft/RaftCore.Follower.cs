@@ -84,6 +84,7 @@ public sealed partial class RaftCore
         _electionElapsed = 0;
         ResetVoteDelay();
         Leader = leader;
+        LeastTerm = 0;
     }
 
     private void AcceptEntries(RaftMessage.Append append)

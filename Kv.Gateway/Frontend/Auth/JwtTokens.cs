@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
 using Kv.Actors.Auth;
+using Kv.Actors.Membership;
 using Kv.Gateway.Config;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
@@ -13,6 +14,7 @@ namespace Kv.Gateway.Auth;
 /// <code>
 ///  { "exp": 1766074500, "revision": 7, "username": "alice" }      revision: the auth revision at which it was signed
 /// </code>
+/// The further claim <c>lineage</c> ends a token at a restore, after which the auth revisions are used again.
 /// Thread-safe. Valid tokens are cached until they expire, so each signature is checked once.
 /// </remarks>
 internal sealed class JwtTokens
@@ -53,20 +55,21 @@ internal sealed class JwtTokens
     public bool CanSign => _sign is not null;
 
     /// <summary>Signs a token for a user, valid for an auth revision.</summary>
-    public string Sign(AuthCaller user) => _handler.CreateToken(
+    public string Sign(AuthCaller user, ulong lineage = 0) => _handler.CreateToken(
         string.Create(
             CultureInfo.InvariantCulture,
             $$"""{"exp":{{(_clock.GetUtcNow() + _life).ToUnixTimeSeconds()}},"revision":{{user.Revision}}"""
-                + $$""","username":"{{JsonEncodedText.Encode(user.User)}}"}"""),
+                + $$""","username":"{{JsonEncodedText.Encode(user.User)}}","lineage":"{{lineage}}"}"""),
         _sign ?? throw new InvalidOperationException("this member has no key to sign with"));
 
     /// <summary>Returns the user of a token; null when it is invalid or has expired.</summary>
-    public AuthCaller? Find(string token)
+    /// <param name="lineage">This member's lineage; null to accept the tokens of all.</param>
+    public AuthCaller? Find(string token, Lineage? lineage = null)
     {
         var now = _clock.GetUtcNow();
         if (_valid.TryGetValue(token, out var known))
         {
-            return known.Expires > now ? known.User : null;
+            return known.Expires > now ? known.UserIn(lineage) : null;
         }
 
         if (Check(token) is not { } claims)
@@ -80,7 +83,7 @@ internal sealed class JwtTokens
         }
 
         _valid[token] = claims;
-        return claims.User;
+        return claims.UserIn(lineage);
     }
 
     private Claims? Check(string token)
@@ -89,9 +92,15 @@ internal sealed class JwtTokens
         var result = _handler.ValidateTokenAsync(token, _rules).GetAwaiter().GetResult();
         return result.IsValid && result.SecurityToken is JsonWebToken jwt
             && jwt.TryGetPayloadValue("username", out string user) && !string.IsNullOrEmpty(user) && jwt.TryGetPayloadValue("revision", out ulong revision)
-            ? new Claims(new AuthCaller(user, revision), jwt.ValidTo)
+            ? new Claims(new AuthCaller(user, revision), jwt.ValidTo, LineageOf(jwt))
             : null;
     }
 
-    private sealed record Claims(AuthCaller User, DateTimeOffset Expires);
+    private static ulong LineageOf(JsonWebToken jwt) =>
+        jwt.TryGetPayloadValue("lineage", out string text) && ulong.TryParse(text, CultureInfo.InvariantCulture, out var lineage) ? lineage : 0;
+
+    private sealed record Claims(AuthCaller User, DateTimeOffset Expires, ulong SignedIn)
+    {
+        public AuthCaller? UserIn(Lineage? lineage) => lineage?.Ancestors.Contains(SignedIn) == true ? null : User;
+    }
 }

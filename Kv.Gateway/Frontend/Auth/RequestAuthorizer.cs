@@ -83,7 +83,7 @@ public sealed class RequestAuthorizer
     {
         if (Jwt is not null)
         {
-            return Jwt.Find(token) is { } signed ? signed : KvError.InvalidAuthToken;
+            return Jwt.Find(token, _node.Status.Lineage) is { } signed ? signed : KvError.InvalidAuthToken;
         }
 
         return _node.Tokens.FindUser(token, state, MonotonicTime.Now(_clock)) is { } user ? new AuthCaller(user, state.Revision) : KvError.InvalidAuthToken;
@@ -101,7 +101,7 @@ public sealed class RequestAuthorizer
         if ((client.Header(TokenHeader) ?? client.Header(AuthorizationHeader)) is { Length: > 0 } token)
         {
             token = WithoutScheme(token);
-            return Jwt is null ? _node.Tokens.FindUser(token, state, MonotonicTime.Now(_clock)) : Jwt.Find(token)?.User;
+            return Jwt is null ? _node.Tokens.FindUser(token, state, MonotonicTime.Now(_clock)) : Jwt.Find(token, _node.Status.Lineage)?.User;
         }
 
         var features = client switch { ICallTransport call => call.Features, HttpCallClient http => http.Features, _ => null };

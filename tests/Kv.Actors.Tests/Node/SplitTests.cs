@@ -80,6 +80,7 @@ public sealed class SplitTests
         Array.ForEach(_names, name => cluster.Restore(name, _names, backup));
         await Task.WhenAll(_names.Select(name => cluster.StartAsync(name, _names)));
         var seen = await cluster.PutAsync("a", "k", "first restore");
+        var seenTerm = cluster["a"].Status.Raft.Term;
         await cluster.ConvergedAsync();
         await cluster["c"].CheckpointAsync(CancellationToken.None);        // the commit index in its log may be from before a and b served
         await cluster.StopAllAsync();
@@ -95,6 +96,7 @@ public sealed class SplitTests
         Assert.Contains("the cluster is split", (await cluster.EndOfAsync("c")).Reason, StringComparison.Ordinal);
         Assert.Equal("saved", await cluster.GetAsync("a", "k"));
         Assert.True(cluster["a"].PublishedState.Current.Kv.CompactRevision > seen);
+        Assert.InRange(cluster["a"].Status.Raft.Term, seenTerm + 1, ulong.MaxValue);
     }
 
     [Fact]

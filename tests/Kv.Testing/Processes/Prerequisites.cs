@@ -143,6 +143,9 @@ public static class Prerequisites
                 yield return OnPath("setpriv");
                 yield return PostgresPrograms is null ? "the PostgreSQL server is not installed" : null;
                 break;
+            case ["patroni-4"]:
+                yield return Try("KV_INTEROP_PATRONI_4 is not a folder with Patroni 4", "grep -q \"'4[.]\" \"$KV_INTEROP_PATRONI_4/patroni/version.py\"");
+                break;
             case ["patroni"]:
                 yield return OnPath("patroni");
                 yield return Obstacle("psql", "curl", "unshare", "setpriv");

@@ -67,7 +67,7 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
                     ? new AuthenticateResponse
                     {
                         Header = node.Status.Header(root.Kv.CurrentRevision),
-                        Token = jwt.Sign(new AuthCaller(request.Name, root.Auth.Revision)),
+                        Token = jwt.Sign(new AuthCaller(request.Name, root.Auth.Revision), root.Lineage.Id),
                     }
                     : throw ErrorMap.Exception(KvError.VerifyOnlyKey);
             }

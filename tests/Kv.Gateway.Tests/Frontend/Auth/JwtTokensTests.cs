@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Kv.Actors.Auth;
+using Kv.Actors.Membership;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Config;
 using Microsoft.Extensions.Time.Testing;
@@ -37,6 +38,19 @@ public sealed class JwtTokensTests : IDisposable
         _clock.Advance(TimeSpan.FromMinutes(10));
         Assert.Null(tokens.Find(token));
         Assert.Null(New($"jwt,sign-method={method},priv-key={key}").Find(token));
+    }
+
+    [Fact]
+    public void A_restore_ends_the_tokens_of_the_lineage_that_it_replaces()
+    {
+        var (key, _) = Keys("HS256");
+        var tokens = New($"jwt,sign-method=HS256,priv-key={key}");
+        var old = new Lineage(ulong.MaxValue, LineageOrigin.Bootstrap, 1);
+        var restored = new Lineage(2, LineageOrigin.Restore, 2).Replacing(old);
+        var token = tokens.Sign(_alice, old.Id);
+        Assert.Equal(_alice, tokens.Find(token, old));
+        Assert.Null(tokens.Find(token, restored));
+        Assert.Equal(_alice, tokens.Find(tokens.Sign(_alice, restored.Id), restored));
     }
 
     [Theory]
