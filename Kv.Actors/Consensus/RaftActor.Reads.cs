@@ -30,8 +30,8 @@ internal sealed partial class RaftActor
     {
         // The lessor learns of a change of leadership through the store, so it is current only if the store has applied an entry of this term.
         var isLessorCurrent = _core.Role == Role.Leader && _applied.Term == _core.Term;
-        var index = isLessorCurrent ? _leaseChanges.IndexToAwait(_core.Log, ask.Confirmed, ask.Leases) : ask.Confirmed;
-        ask.Answer.TrySetResult(index);
+        var indexes = ask.Leases.Select(lease => isLessorCurrent ? _leaseChanges.IndexToAwait(_core.Log, ask.Confirmed, [lease]) : ask.Confirmed);
+        ask.Answer.TrySetResult([.. indexes]);
     }
 
     /// <summary>Begins another round after the messages in the mailbox, so that it covers the reads among them.</summary>

@@ -72,8 +72,8 @@ internal abstract record RaftCommand
     /// <summary>Confirm leadership for a linearizable read; the promise gets the index to wait for, or an error.</summary>
     public sealed record ReadIndex(TaskCompletionSource<ReadIndexAnswer> Waiter) : RaftCommand;
 
-    /// <summary>Asks for the index that the store must apply before it knows the state of some leases as of a confirmed read index.</summary>
-    public sealed record AskLeaseIndex(ulong Confirmed, IReadOnlyList<LeaseId> Leases, TaskCompletionSource<ulong> Answer) : RaftCommand;
+    /// <summary>Asks for the index that the store must apply for each lease, before it knows that lease as of a confirmed read index.</summary>
+    public sealed record AskLeaseIndex(ulong Confirmed, IReadOnlyList<LeaseId> Leases, TaskCompletionSource<ulong[]> Answer) : RaftCommand;
 
     /// <summary>Transfer leadership to a voter. Answered once this member follows that voter, or with an error if the transfer cannot start.</summary>
     public sealed record TransferLeader(ulong Target, TaskCompletionSource<KvError> Done) : RaftCommand;
@@ -94,6 +94,12 @@ internal abstract record RaftCommand
     public sealed record Followed : RaftCommand
     {
         public static readonly Followed Instance = new();
+    }
+
+    /// <summary>Send the commit index if no append has followed it; sent by a timer.</summary>
+    public sealed record CheckIdle : RaftCommand
+    {
+        public static readonly CheckIdle Instance = new();
     }
 
     /// <summary>Fail proposals that have timed out; sent by a timer.</summary>

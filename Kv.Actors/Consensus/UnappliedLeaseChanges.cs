@@ -16,7 +16,7 @@ internal sealed class UnappliedLeaseChanges
     private ulong _pruneAt;
 
     /// <summary>Returns the index that the store must apply before it knows the state of some leases as of a read index.</summary>
-    public ulong IndexToAwait(RaftLog log, ulong readIndex, IReadOnlyList<LeaseId> leases)
+    public ulong IndexToAwait(RaftLog log, ulong readIndex, ReadOnlySpan<LeaseId> leases)
     {
         Prune(log.Applied);
         _scanned = Math.Max(_scanned, log.Applied);
@@ -25,6 +25,7 @@ internal sealed class UnappliedLeaseChanges
             Scan(log[++_scanned]);
         }
 
+        _lastChanges.Remove(LeaseId.None);                     // a client may try to revoke it, but no lease has this id
         var last = _lastChangeOfAny;
         foreach (var lease in leases)
         {
@@ -37,7 +38,7 @@ internal sealed class UnappliedLeaseChanges
     /// <summary>Forgets applied changes, once all changes that were known at the last pruning are applied.</summary>
     private void Prune(ulong applied)
     {
-        if (applied < _pruneAt)
+        if (applied < _pruneAt || _lastChanges.Count == 0)
         {
             return;
         }
@@ -75,7 +76,10 @@ internal sealed class UnappliedLeaseChanges
                     break;
                 case InternalRaftRequest.HeaderFieldNumber or InternalRaftRequest.PutFieldNumber or InternalRaftRequest.DeleteRangeFieldNumber
                     or InternalRaftRequest.TxnFieldNumber or InternalRaftRequest.CompactionFieldNumber or InternalRaftRequest.AlarmFieldNumber
-                    or InternalRaftRequest.AuthenticateFieldNumber or InternalRaftRequest.MemberAttributesFieldNumber:
+                    or InternalRaftRequest.MemberAttributesFieldNumber or InternalRaftRequest.ClusterVersionSetFieldNumber
+                    or InternalRaftRequest.DowngradeInfoSetFieldNumber or InternalRaftRequest.TenantChangeFieldNumber
+                    or InternalRaftRequest.HistoryReleaseFieldNumber:
+                case >= InternalRaftRequest.AuthEnableFieldNumber and <= InternalRaftRequest.AuthRoleRevokePermissionFieldNumber:
                     fields.Skip();
                     break;
                 case InternalRaftRequest.LeaseCheckpointFieldNumber:
@@ -86,7 +90,7 @@ internal sealed class UnappliedLeaseChanges
 
                     break;
                 default:
-                    // The other kinds are rare, and waiting is always safe, also for a kind that is added later.
+                    // A takeover may change any lease. Waiting is always safe, also for a kind that is added later.
                     _lastChangeOfAny = entry.Index;
                     return;
             }

@@ -40,6 +40,7 @@ public sealed class Lessor(LessorLimits limits)
     private readonly Dictionary<LeaseId, Entry> _entries = [];
     private readonly LeaseHeap _expiries = new();
     private readonly LeaseHeap _checkpoints = new();
+    private readonly Dictionary<LeaseId, int> _holds = [];     // the number of waiting renewals; it outlasts a demotion, as they do
 
     /// <summary>The time after which an expired lease that has not been revoked is reported again.</summary>
     public static TimeSpan RetryAfter { get; } = TimeSpan.FromSeconds(3);
@@ -141,7 +142,7 @@ public sealed class Lessor(LessorLimits limits)
             return Renewal.Gone;
         }
 
-        if (entry.HandedOver || entry.Expiry <= now)
+        if (HasExpired(lease, entry, now))
         {
             return Renewal.Expiring;
         }
@@ -152,10 +153,32 @@ public sealed class Lessor(LessorLimits limits)
         }
 
         ttlSeconds = entry.TtlSeconds;
-        entry.Expiry = now.Plus(TimeSpan.FromSeconds(ttlSeconds));
-        _expiries.Update(entry.ExpiryHandle, entry.Expiry);
+        Restart(ref entry, now);
         Renewed++;
         return Renewal.Renewed;
+    }
+
+    /// <summary>Keeps a lease from expiring while a renewal waits, also one that is not granted here yet. A later expiry is always safe.</summary>
+    /// <returns>False if it has expired already. Otherwise <see cref="Release"/> must follow.</returns>
+    internal bool TryHold(LeaseId lease, MonotonicTime now)
+    {
+        if (_entries.TryGetValue(lease, out var entry) && HasExpired(lease, entry, now))
+        {
+            return false;
+        }
+
+        CollectionsMarshal.GetValueRefOrAddDefault(_holds, lease, out _)++;
+        return true;
+    }
+
+    /// <summary>Ends a hold. The TTL starts again also if the renewal has failed, so that the client has time to repeat it.</summary>
+    internal void Release(LeaseId lease, MonotonicTime now)
+    {
+        TryRestartHeld(lease, now);
+        if (--_holds[lease] == 0)
+        {
+            _holds.Remove(lease);
+        }
     }
 
     /// <summary>Removes the deadline of a revoked lease. Unknown leases are ignored.</summary>
@@ -192,6 +215,11 @@ public sealed class Lessor(LessorLimits limits)
         var count = 0;
         while (count < expired.Length && _expiries.TryPeek(out var lease, out var due) && due <= now)
         {
+            if (TryRestartHeld(lease, now))
+            {
+                continue;
+            }
+
             expired[count++] = lease;
             HandOver(lease, now.Plus(RetryAfter));
         }
@@ -246,6 +274,26 @@ public sealed class Lessor(LessorLimits limits)
         }
 
         return expiries;
+    }
+
+    private bool HasExpired(LeaseId lease, in Entry entry, MonotonicTime now) => entry.HandedOver || (entry.Expiry <= now && !_holds.ContainsKey(lease));
+
+    private bool TryRestartHeld(LeaseId lease, MonotonicTime now)
+    {
+        ref var entry = ref CollectionsMarshal.GetValueRefOrNullRef(_entries, lease);
+        if (System.Runtime.CompilerServices.Unsafe.IsNullRef(ref entry) || entry.HandedOver || entry.TtlSeconds <= 0 || !_holds.ContainsKey(lease))
+        {
+            return false;
+        }
+
+        Restart(ref entry, now);
+        return true;
+    }
+
+    private void Restart(ref Entry entry, MonotonicTime now)
+    {
+        entry.Expiry = now.Plus(TimeSpan.FromSeconds(entry.TtlSeconds));
+        _expiries.Update(entry.ExpiryHandle, entry.Expiry);
     }
 
     private void Add(MonotonicTime now, LeaseInfo lease, MonotonicTime expiry)

@@ -5,7 +5,7 @@ namespace Kv.Actors.Lease;
 /// <summary>A thread-safe <see cref="Lessor"/> with a clock, so that the gateway answers a keep-alive on its own thread, without a mailbox.</summary>
 /// <remarks>
 /// The lock is held for one heap update, well under a microsecond, except during a promotion and while all deadlines are copied. Only <see cref="LessorActor"/>
-/// calls the internal methods, which start and stop the deadlines and remove expired leases. A lease that was just granted may not be known here yet: on
+/// starts and stops the deadlines, and removes the leases that have expired. A lease that was just granted may not be known here yet: on
 /// <see cref="Renewal.Gone"/>, ask the actor, whose mailbox holds the grant.
 /// </remarks>
 public sealed class SynchronizedLessor
@@ -136,6 +136,25 @@ public sealed class SynchronizedLessor
         return Array.ConvertAll(expiries, static expiry => new LeaseId(expiry.Lease));
     }
 
+    /// <summary>Keeps leases from expiring until the result is disposed, from any thread. See <see cref="Lessor.TryHold"/>.</summary>
+    internal HeldLeases Hold(IReadOnlyList<LeaseId> leases)
+    {
+        var held = new List<LeaseId>(leases.Count);
+        var now = Now;
+        lock (_gate)
+        {
+            for (var i = 0; i < leases.Count; i++)
+            {
+                if (_lessor.TryHold(leases[i], now))
+                {
+                    held.Add(leases[i]);
+                }
+            }
+        }
+
+        return new HeldLeases(this, held);
+    }
+
     internal void Promote(TimeSpan electionTimeout, LeaseView leases, IReadOnlySet<LeaseId>? punctual = null)
     {
         lock (_gate)
@@ -195,6 +214,21 @@ public sealed class SynchronizedLessor
         lock (_gate)
         {
             return due[.._lessor.PopCheckpoints(now, due)];
+        }
+    }
+
+    internal readonly struct HeldLeases(SynchronizedLessor owner, List<LeaseId> leases) : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (owner._gate)
+            {
+                var now = owner.Now;                           // under the lock, or it could undo a part of a later renewal
+                foreach (var lease in leases)
+                {
+                    owner._lessor.Release(lease, now);
+                }
+            }
         }
     }
 }

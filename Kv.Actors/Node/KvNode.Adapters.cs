@@ -1,3 +1,4 @@
+using Kv.Actors.Lease;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Replication;
@@ -12,8 +13,8 @@ public sealed partial class KvNode
     internal Task<Outcome<TResponse>> ProposeOwnAsync<TResponse>(InternalRaftRequest request)
         where TResponse : class => _setup.Proposer.ProposeOwnAsync<TResponse>(request);
 
-    /// <summary>Renews leases with one call to the leader, and returns those that have ended.</summary>
-    internal Task<Outcome<List<LeaseId>>> RenewLeasesAsync(IReadOnlyList<LeaseId> leases) => LeaseBatches.KeepAliveAsync(_setup, Actors, leases);
+    /// <summary>Renews leases with one call to the leader.</summary>
+    internal Task<Outcome<RenewedBatch>> RenewLeasesAsync(IReadOnlyList<LeaseId> leases) => LeaseBatches.KeepAliveAsync(_setup, Actors, leases);
 
     /// <summary>Reports the events of the state machine's modules to a listener, from the next batch on.</summary>
     internal void AddModuleListener(IModuleListener listener)

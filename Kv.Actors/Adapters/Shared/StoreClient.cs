@@ -1,5 +1,6 @@
 using Kv.Actors.Admission;
 using Kv.Actors.Auth;
+using Kv.Actors.Lease;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -170,8 +171,24 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
         return renewed.Error is KvError.None or KvError.LeaseNotFound ? renewed.TtlSeconds > 0 : renewed.Error;
     }
 
-    /// <summary>Renews up to <see cref="LeaseBatches.MaxLeases"/> leases with one call to the leader, and returns those that have ended.</summary>
-    public Task<Outcome<List<LeaseId>>> RenewLeasesAsync(IReadOnlyList<LeaseId> leases) => Node.RenewLeasesAsync(leases);
+    /// <summary>Keeps a lease alive while a request of its holder waits behind other entries. The holder sends no renewal meanwhile.</summary>
+    /// <param name="findLease">Returns the lease if the local state shows that the client may renew it, and otherwise none.</param>
+    public async Task RenewUntilAsync(Task request, Func<ValueTask<LeaseId>> findLease)
+    {
+        var interval = TimeSpan.FromMilliseconds(250);
+        var renewal = Task.CompletedTask;
+        while (!request.IsCompleted && !stopping.IsCancellationRequested)
+        {
+            await request.WaitAsync(interval, clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!request.IsCompleted && renewal.IsCompleted && await findLease().ConfigureAwait(false) is { IsNone: false } lease)
+            {
+                renewal = RenewLeaseAsync(lease);
+            }
+        }
+    }
+
+    /// <summary>Renews up to <see cref="LeaseBatches.MaxLeases"/> leases with one call to the leader.</summary>
+    public Task<Outcome<RenewedBatch>> RenewLeasesAsync(IReadOnlyList<LeaseId> leases) => Node.RenewLeasesAsync(leases);
 
     /// <summary>Revokes a lease, which deletes its keys. A lease that does not exist is not an error.</summary>
     public async Task<AdapterError?> RevokeLeaseAsync(LeaseId lease)

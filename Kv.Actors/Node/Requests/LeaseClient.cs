@@ -84,7 +84,9 @@ public sealed class LeaseClient
 
         async ValueTask<KeepAliveReply> ConfirmedAsync(LeaseId kept)
         {
-            var confirmed = await ConfirmAsync([kept]).ConfigureAwait(false);
+            LeaseId[] leases = [kept];
+            using var held = Lessor.Hold(leases);
+            var confirmed = await ConfirmAsync(leases, static indexes => indexes[0]).ConfigureAwait(false);
             if (confirmed.Ok)
             {
                 return await RenewAsync(kept).ConfigureAwait(false);
@@ -95,10 +97,18 @@ public sealed class LeaseClient
     }
 
     /// <summary>Renews many leases on the leader, after one confirmation of its leadership. It does not wait for the revocation of expired leases.</summary>
-    /// <returns>The leases that have expired or do not exist.</returns>
-    internal async Task<Outcome<List<LeaseId>>> KeepAliveAsLeaderAsync(List<LeaseId> leases)
+    /// <param name="mayDefer">Whether to leave out the leases with an unapplied change, so that the others need not wait for the store.</param>
+    internal async Task<Outcome<RenewedBatch>> KeepAliveAsLeaderAsync(List<LeaseId> leases, bool mayDefer = false)
     {
-        if (!_setup.Member.Status.Raft.IsLeader || !(await ConfirmAsync(leases).ConfigureAwait(false)).Ok)
+        if (!_setup.Member.Status.Raft.IsLeader)
+        {
+            return KvError.NotPrimaryLessor;
+        }
+
+        using var held = Lessor.Hold(leases);
+        var needed = new ulong[leases.Count];
+        var confirmed = await ConfirmAsync([.. leases, LeaseId.None], ChooseIndex).ConfigureAwait(false);
+        if (!confirmed.Ok)
         {
             return KvError.NotPrimaryLessor;
         }
@@ -108,13 +118,20 @@ public sealed class LeaseClient
             await RenewAsync(LeaseId.None).ConfigureAwait(false);          // answered after the lessor has handled the applied grants and revocations
         }
 
-        var (ended, asked) = (new List<LeaseId>(), new List<Task<KeepAliveReply>>());
-        foreach (var lease in leases)
+        var batch = new RenewedBatch(Ended: [], Deferred: []);
+        var asked = new List<Task<KeepAliveReply>>();
+        foreach (var (lease, index) in leases.Zip(needed))
         {
+            if (index > confirmed.Value.AppliedIndex)
+            {
+                batch.Deferred.Add(lease);
+                continue;
+            }
+
             var renewal = Lessor.Renew(lease, out _);
             if (renewal == Renewal.Expiring || (renewal == Renewal.Gone && !Keys.Contains(lease)))
             {
-                ended.Add(lease);
+                batch.Ended.Add(lease);
             }
             else if (renewal != Renewal.Renewed)
             {
@@ -123,7 +140,14 @@ public sealed class LeaseClient
         }
 
         var replies = await Task.WhenAll(asked).ConfigureAwait(false);
-        return Array.TrueForAll(replies, static reply => reply is { Error: KvError.None, TtlSeconds: > 0 }) ? ended : KvError.NotPrimaryLessor;
+        return Array.TrueForAll(replies, static reply => reply is { Error: KvError.None, TtlSeconds: > 0 }) ? batch : KvError.NotPrimaryLessor;
+
+        // The last index is that of no lease in particular, so all of them need it.
+        ulong ChooseIndex(ulong[] indexes)
+        {
+            needed = indexes;
+            return mayDefer ? indexes[^1] : indexes.Max();
+        }
     }
 
     /// <summary>Returns a lease's remaining time and, if wanted, its keys, as the leader knows them.</summary>
@@ -201,9 +225,17 @@ public sealed class LeaseClient
     /// A renewal is not written to the log. That assumes that no later leader is counting the lease down, and that no faster member has acknowledged its
     /// revocation. A read index proves the first. For the second, the store need not apply the entries that leave these leases alone, however long they take.
     /// </remarks>
-    private ValueTask<Outcome<StoreRoot>> ConfirmAsync(IReadOnlyList<LeaseId> leases) => _reads.ReadAsync(
-        readIndex => _setup.AskAsync<ulong>(_actors.Raft, answer => new RaftCommand.AskLeaseIndex(readIndex, leases, answer), _stopping),
-        CancellationToken.None);
+    /// <param name="choose">Called with the index that each lease needs, if the store is behind. Returns the index to wait for.</param>
+    private ValueTask<Outcome<StoreRoot>> ConfirmAsync(IReadOnlyList<LeaseId> leases, Func<ulong[], ulong> choose)
+    {
+        return _reads.ReadAsync(NarrowAsync, CancellationToken.None);
+
+        async Task<ulong> NarrowAsync(ulong readIndex)
+        {
+            var indexes = _setup.AskAsync<ulong[]>(_actors.Raft, answer => new RaftCommand.AskLeaseIndex(readIndex, leases, answer), _stopping);
+            return choose(await indexes.ConfigureAwait(false));
+        }
+    }
 
     private ValueTask<KeepAliveReply> RenewAsync(LeaseId lease)
     {
@@ -214,11 +246,12 @@ public sealed class LeaseClient
         }
 
         var waiter = _setup.Shared.Executor.Promise<KeepAliveReply>();
-        _actors.Lessor.Tell(new LessorCommand.KeepAlive(lease, waiter), ActorRefs.NoSender);
         return new ValueTask<KeepAliveReply>(InTimeAsync(waiter));
 
         async Task<KeepAliveReply> InTimeAsync(TaskCompletionSource<KeepAliveReply> asked)
         {
+            using var held = Lessor.Hold([lease]);
+            _actors.Lessor.Tell(new LessorCommand.KeepAlive(lease, asked), ActorRefs.NoSender);
             var kept = await AnswerAsync(asked).ConfigureAwait(false);
             asked.TrySetResult(kept);                      // the caller has given up, so the actor can forget the request
             return kept;

@@ -62,7 +62,7 @@ public sealed class UnappliedLeaseChangesTests
         Assert.Equal(2UL, _changes.IndexToAwait(_log, readIndex: 2, [new LeaseId(1)]));
     }
 
-    private static (InternalRaftRequest Request, bool ChangesLease) AnyRequest(Prng random, long lease) => random.NextInt(12) switch
+    private static (InternalRaftRequest Request, bool ChangesLease) AnyRequest(Prng random, long lease) => random.NextInt(15) switch
     {
         0 => (Grant(lease, ttl: 5), true),
         1 => (Revoke(lease), true),
@@ -74,6 +74,9 @@ public sealed class UnappliedLeaseChangesTests
         7 => (Delete("k"), false),
         8 => (Txn("k", "v"), false),
         9 => (Compact(1), false),
+        10 => (new InternalRaftRequest { AuthRoleAdd = new AuthRoleAddRequest { Name = "role" } }, false),
+        11 => (new InternalRaftRequest { TenantChange = "{}" }, false),
+        12 => (new InternalRaftRequest { HistoryRelease = new HistoryRelease() }, false),
         _ => (Put("k", "v", lease), false),
     };
 

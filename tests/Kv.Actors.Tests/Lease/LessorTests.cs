@@ -246,6 +246,24 @@ public sealed class LessorTests
     }
 
     [Fact]
+    public void A_lease_expires_only_a_ttl_after_its_last_renewal_has_stopped_waiting()
+    {
+        var lessor = Primary();
+        var expired = new LeaseId[1];
+        Assert.True(lessor.TryHold(Id(7), At(0)));             // a faster member has acknowledged the grant
+        lessor.Grant(Id(7), 5, At(1));
+        Assert.True(lessor.TryHold(Id(7), At(8)));
+        Assert.Equal(Renewal.Renewed, lessor.Renew(Id(7), At(9), out _));
+        lessor.Release(Id(7), At(9));
+        Assert.Equal(0, lessor.PopExpired(At(20), expired));
+
+        lessor.Release(Id(7), At(22));
+        Assert.Equal(0, lessor.PopExpired(At(26.9), expired));
+        Assert.False(lessor.TryHold(Id(7), At(27)));
+        Assert.Equal(1, lessor.PopExpired(At(27), expired));
+    }
+
+    [Fact]
     public void A_hundred_thousand_expiries_take_less_than_five_seconds_at_the_default_pace()
     {
         var lessor = Primary();

@@ -1,9 +1,6 @@
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
-using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Actors.Replication;
-using Kv.Actors.State;
 using Kv.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
@@ -25,9 +22,10 @@ public sealed class BusyStoreTests
         await busy.BeginAsync(leader);
 
         // More entries queue up behind the long one, among them the revocation of another lease.
-        var committed = leader.Status.CommitIndex;
-        var queued = Task.WhenAll(leader.ProposeAsync<PutResponse>(Put("k", "v")), leader.ProposeAsync<LeaseRevokeResponse>(Revoke(_other.Value)));
-        await Eventually.HoldsAsync(() => leader.Status.CommitIndex >= committed + 2);
+        var queued = Task.WhenAll(
+            await BusyStores.QueueAsync(leader, Put("k", "v")),
+            await BusyStores.QueueAsync(leader, Revoke(_other.Value)),
+            await BusyStores.QueueAsync(leader, BusyStores.AddRole()));
 
         foreach (var node in cluster.Nodes.Values)
         {
@@ -37,7 +35,10 @@ public sealed class BusyStoreTests
 
         var batch = await leader.Leases.KeepAliveAsLeaderAsync([_kept]).WaitAsync(TestCluster.Patience);
         Assert.Equal(KvError.None, batch.Error);
-        Assert.Empty(batch.Value!);
+        Assert.Empty(batch.Value!.Ended);
+        var mixed = await leader.RenewLeasesAsync([_other, _kept, new LeaseId(9)]).WaitAsync(TestCluster.Patience);
+        Assert.Equal([new LeaseId(9)], mixed.Value!.Ended);
+        Assert.Equal([_other], mixed.Value.Deferred);
         Assert.False(queued.IsCompleted);
     }
 
@@ -84,32 +85,5 @@ public sealed class BusyStoreTests
         Assert.Equal(KvError.None, (await leader.ProposeAsync<LeaseGrantResponse>(Grant(_other.Value, Ttl))).Error);
         await cluster.CaughtUpAsync();
         return cluster;
-    }
-
-    /// <summary>Blocks the threads of some members' stores in the middle of a turn.</summary>
-    private sealed class BusyStores(KvNode[] nodes) : IModuleListener, IDisposable
-    {
-        private readonly TaskCompletionSource _end = new();
-        private int _blocked;
-
-        /// <summary>Makes a write through a member, and waits until the stores are busy with it.</summary>
-        public Task BeginAsync(KvNode writer)
-        {
-            Array.ForEach(nodes, node => node.Setup.Member.ModuleListeners.Add(this));
-            _ = writer.ProposeAsync<PutResponse>(Put("long", "entry"));
-            return Eventually.HoldsAsync(() => Volatile.Read(ref _blocked) == nodes.Length);
-        }
-
-        public void End() => _end.TrySetResult();
-
-        public void Dispose() => End();
-
-        void IModuleListener.Applied(StoreRoot root, IReadOnlyList<object> events)
-        {
-            Interlocked.Increment(ref _blocked);
-            _end.Task.Wait();
-        }
-
-        void IModuleListener.Replaced(StoreRoot root) => Assert.Fail("no member needs a snapshot");
     }
 }

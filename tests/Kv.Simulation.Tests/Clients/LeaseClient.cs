@@ -6,6 +6,7 @@ using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Simulation.Machines;
 using Kv.Testing.History;
+using KvNode = Kv.Actors.Node.KvNode;
 
 namespace Kv.Simulation.Clients;
 
@@ -15,11 +16,15 @@ namespace Kv.Simulation.Clients;
 /// </summary>
 internal sealed class LeaseClient(KvCalls calls)
 {
+    /// <summary>The start of the message about a lease that a renewal has reached in time.</summary>
+    public const string WaitingRule = "lease expired while its renewal waited";
+
     private const string Lock = "lock/a";
     private const string Guarded = "guarded/a";
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(7);
 
     private readonly List<LeaseLog> _logs = [];
+    private readonly HashSet<long> _revoked = [];
     private int _taken;
 
     /// <summary>The lifetimes of its leases.</summary>
@@ -63,6 +68,7 @@ internal sealed class LeaseClient(KvCalls calls)
         }
 
         await calls.Caller.Sleep(TimeSpan.FromMilliseconds(calls.Caller.Random.NextInt(4000)));
+        _revoked.Add(lease.Id);
         if (await calls.AskAsync(calls.AnyMember(), new KvRequest.Revoke(lease.Id)) is null)
         {
             return;
@@ -110,6 +116,7 @@ internal sealed class LeaseClient(KvCalls calls)
 
         if (random.NextBool(0.3))
         {
+            _revoked.Add(lease.Id);
             await calls.AskAsync(calls.AnyMember(), new KvRequest.Revoke(lease.Id));
         }
     }
@@ -142,7 +149,7 @@ internal sealed class LeaseClient(KvCalls calls)
         var reply = await calls.Caller.Call(
             to, node => !LearnerRule.Allows(node.Status.Raft, Kind)
                 ? Task.FromResult(new KeepAliveReply(KvError.NotSupportedForLearner, 0))
-                : calls.Caller.World.RenewAt(node, new LeaseId(lease.Id)), _patience);
+                : RenewAndCheckAsync(node, new LeaseId(lease.Id)), _patience);
         var answer = !reply.Answered || reply.Value.Error != KvError.None ? LeaseAnswer.Unknown
             : reply.Value.TtlSeconds > 0 ? LeaseAnswer.Alive : LeaseAnswer.Gone;
         var kept = new LeaseCall(
@@ -151,6 +158,21 @@ internal sealed class LeaseClient(KvCalls calls)
         calls.Caller.World.Trace?.Write($"{calls.Name} renews lease {lease.Id:x} at n{to.Number}: {kept}");
         lease.Add(kept);
         return answer != LeaseAnswer.Gone;
+    }
+
+    /// <summary>Checks that a lease that is alive when its renewal reaches the leader is still alive when that leader answers.</summary>
+    private async Task<KeepAliveReply> RenewAndCheckAsync(KvNode node, LeaseId lease)
+    {
+        var raft = node.Status.Raft;
+        var wasAlive = raft.IsLeader && node.Leases.Lessor.TryRemaining(lease, out var remaining, out _) && remaining > TimeSpan.Zero
+            && node.PublishedState.Current.AppliedTerm == raft.Term;
+        var reply = await calls.Caller.World.RenewAt(node, lease);
+        if (wasAlive && reply is { Error: KvError.None, TtlSeconds: 0 } && node.Status.Raft == raft && !_revoked.Contains(lease.Value))
+        {
+            calls.Caller.World.Checker?.Found(new ViolationException($"{WaitingRule}: {lease} in term {raft.Term}"));
+        }
+
+        return reply;
     }
 
     /// <summary>The lock is a key. Its creator holds the lock, and the key's create revision is the fencing token.</summary>

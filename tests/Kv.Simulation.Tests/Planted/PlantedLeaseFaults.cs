@@ -6,7 +6,7 @@ using Kv.Actors.Replication;
 
 namespace Kv.Simulation.Planted;
 
-/// <summary>Deliberate bugs in the renewal of leases, which writes nothing to the log. Each leaves out one of the two steps that make up for that.</summary>
+/// <summary>Deliberate bugs in the renewal of leases, which writes nothing to the log. Each leaves out a step that makes up for that.</summary>
 internal static class PlantedLeaseFaults
 {
     private const string Revived = "lease revived";
@@ -18,6 +18,8 @@ internal static class PlantedLeaseFaults
             RenewsAfter(ConfirmLeadershipAsync, FaultKinds.Lag), 1) { Rule = Revived },
         new("a renewal does not confirm the leadership", "clients' renewals at a member that believes to lead only wait for its store",
             RenewsAfter(WaitForStoreAsync, FaultKinds.Lag | FaultKinds.Network | FaultKinds.Time), 9) { Rule = Revived },
+        new("a renewal waits for unrelated entries", "clients' renewals at a leader wait for its whole log, and do not hold their lease meanwhile",
+            RenewsAfter(ReadAsync, FaultKinds.Lag), 1) { Rule = Clients.LeaseClient.WaitingRule },
     ];
 
     /// <summary>A leader renews a lease that it knows after only one step. All other renewals take the product's path.</summary>
@@ -40,6 +42,8 @@ internal static class PlantedLeaseFaults
         node.Actors.Raft.Tell(new RaftCommand.ReadIndex(answer), ActorRefs.NoSender);
         return (await answer.Task).Error == KvError.None;
     }
+
+    private static async Task<bool> ReadAsync(KvNode node) => (await node.Reads.LinearizableAsync(CancellationToken.None)).Ok;
 
     private static async Task<bool> WaitForStoreAsync(KvNode node)
     {

@@ -94,6 +94,15 @@ internal sealed class AgentServices(StoreClient store)
             : new WritePlan(null, RefusalOfCheck(view, checkId));
     }
 
+    /// <summary>Keeps a TTL check alive while its report waits for the current state.</summary>
+    /// <param name="findLocal">Authenticates the caller in the local state; null if that fails.</param>
+    public Task RenewUntilAsync(Task reading, string checkId, Func<ValueTask<StoreView?>> findLocal) => store.RenewUntilAsync(reading, async () =>
+    {
+        var view = checkId == CheckDefinition.Member ? null : await findLocal().ConfigureAwait(false);
+        var check = view is null ? null : CatalogIn(view).FindWritableOwner(checkId)?.Find(checkId);
+        return check?.Lease ?? LeaseId.None;
+    });
+
     /// <summary>Handles a client's report for a TTL check: renews the check's lease, and writes the result only if it has changed.</summary>
     public async Task<AdapterError?> ReportAsync(IStoreCaller caller, StoreView view, string checkId, string status, string output)
     {

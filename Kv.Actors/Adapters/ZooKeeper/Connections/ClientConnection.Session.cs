@@ -32,7 +32,7 @@ internal sealed partial class ClientConnection
         }
 
         var timeout = TimeSpan.FromMilliseconds(Session!.TimeoutMilliseconds);
-        RenewIfDue(isTraffic: false);
+        RenewIfDue(isTraffic: IsBacklogged && !_hasInputEnded);        // its pings are not read while the queue is full
         CheckStall(now, timeout);
         UpdateUser();
         if (_isWaitingForTurn)
@@ -148,7 +148,9 @@ internal sealed partial class ClientConnection
     {
         if (request.Session != 0)
         {
-            return await ReplicateAsync(TreeEntries.Resume(request.Session, request.LastZxid, passwordHash)).ConfigureAwait(false);
+            var resuming = ReplicateAsync(TreeEntries.Resume(request.Session, request.LastZxid, passwordHash));
+            await _services.Store.RenewUntilAsync(resuming, () => new(FindResumedLease(request.Session, passwordHash))).ConfigureAwait(false);
+            return await resuming.ConfigureAwait(false);
         }
 
         var (settings, node) = (_services.Settings, _services.Store.Node);
@@ -163,6 +165,15 @@ internal sealed partial class ClientConnection
         }
         while (response?.Refusal == TreeRefusal.IdInUse);
         return response;
+    }
+
+    /// <summary>Returns the lease of a session if the client has its password and still waits.</summary>
+    private LeaseId FindResumedLease(long id, byte[] passwordHash)
+    {
+        var root = _services.Store.LocalState;
+        var session = IsClosed || _hasInputEnded ? null : SessionRecord.Read(root.Kv, id);
+        var isOwner = session is not null && session.Lineage == root.Lineage.Id && session.PasswordHash.Span.SequenceEqual(passwordHash);
+        return isOwner ? new LeaseId(id) : LeaseId.None;
     }
 
     private async Task CloseSessionAsync(ClientRequest request)

@@ -39,24 +39,40 @@ internal sealed class SessionRenewals(StoreClient store)
             var outcome = await store.RenewLeasesAsync(leases).ConfigureAwait(false);
             if (!outcome.Ok)
             {
-                await store.PauseAsync(_retryPause).ConfigureAwait(false);
-                batch.ForEach(Request);
+                await RetryAsync(batch).ConfigureAwait(false);
                 continue;
             }
 
-            var ended = outcome.Value.ToHashSet();
+            var ended = outcome.Value.Ended.ToHashSet();
+            var deferred = outcome.Value.Deferred.ToHashSet();
+            List<ClientConnection> retried = [];
             for (var i = 0; i < batch.Count; i++)
             {
                 if (ended.Contains(leases[i]))
                 {
                     batch[i].OnSessionEnded();
                 }
+                else if (deferred.Contains(leases[i]))
+                {
+                    retried.Add(batch[i]);
+                }
                 else
                 {
                     batch[i].OnRenewed(sent);
                 }
             }
+
+            if (retried.Count > 0)
+            {
+                _ = RetryAsync(retried);
+            }
         }
+    }
+
+    private async Task RetryAsync(List<ClientConnection> connections)
+    {
+        await store.PauseAsync(_retryPause).ConfigureAwait(false);
+        connections.ForEach(Request);
     }
 
     private List<ClientConnection> TakeBatch()

@@ -153,7 +153,9 @@ internal sealed class AgentServiceEndpoints(ConsulStore store, ILogger log) : IC
 
     private async Task<ConsulAnswer> ReportAsync(ConsulRequest request, string status, string output)
     {
-        var state = await store.FindStateAsync(request).ConfigureAwait(false);
+        var reading = store.FindStateAsync(request).AsTask();
+        await Agent.RenewUntilAsync(reading, request.Rest, () => store.TryLocalStateAsync(request)).ConfigureAwait(false);
+        var state = await reading.ConfigureAwait(false);
         return await Agent.ReportAsync(store.CallerOf(request), state, request.Rest, status, output).AnswerAsync(ConsulAnswer.Empty).ConfigureAwait(false);
     }
 

@@ -16,6 +16,9 @@ namespace Kv.Gateway.Services;
 public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, LeaderLossMonitor leader, CancellationToken stopping)
     : Protos.Etcdserverpb.Lease.LeaseBase
 {
+    /// <summary>An eighth of the calls that a leader accepts, so that the streams of all its followers leave room for other calls.</summary>
+    private readonly KeepAliveStream.ReadAhead _readAhead = new(node.Settings.Peers.MaxCalls / 8);
+
     /// <inheritdoc/>
     public override Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
@@ -44,25 +47,14 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
     {
         var leaderLost = leader.LostFor(context);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping, leaderLost);
-        while (await NextAsync(requestStream, over.Token, leaderLost).ConfigureAwait(false))
+        var renewals = new KeepAliveStream(id => RenewAsync(id, context), responseStream, _readAhead, TimeProvider.System);
+        try
         {
-            var id = requestStream.Current.ID;
-            await CheckKeysAsync(context, new LeaseId(id), static (access, leases, lease) => access.CanWriteAll(leases.KeysOf(lease))).ConfigureAwait(false);
-            // The revision is read before the renewal, so it is never above the revision at renewal (docs/reference/semantics/lease.md §4).
-            var header = node.Status.Header(node.PublishedState.Current.Kv.CurrentRevision);
-            node.Metrics.ServedRequests.Add();
-            if (node.PublishedState.Current is { Tenants.IsEmpty: false } root)
-            {
-                node.Gate.PassRenewal(root, authorizer.NoteUser(context, root));
-            }
-
-            var kept = await node.Leases.KeepAliveAsync(new LeaseId(id)).ConfigureAwait(false);
-            if (kept.Error != KvError.None)
-            {
-                throw ErrorMap.Exception(kept.Error);
-            }
-
-            await responseStream.WriteAsync(new LeaseKeepAliveResponse { Header = header, ID = id, TTL = kept.TtlSeconds }).ConfigureAwait(false);
+            await renewals.RunAsync(requestStream, over).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested || leaderLost.IsCancellationRequested)
+        {
+            throw ErrorMap.Exception(leaderLost.IsCancellationRequested ? KvError.NoLeader : KvError.Stopped);
         }
     }
 
@@ -156,15 +148,20 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         }
     }
 
-    private async Task<bool> NextAsync(IAsyncStreamReader<LeaseKeepAliveRequest> requests, CancellationToken over, CancellationToken leaderLost)
+    private async ValueTask<LeaseKeepAliveResponse> RenewAsync(long id, ServerCallContext context)
     {
-        try
+        await CheckKeysAsync(context, new LeaseId(id), static (access, leases, lease) => access.CanWriteAll(leases.KeysOf(lease))).ConfigureAwait(false);
+        // The revision is read before the renewal, so it is never above the revision at renewal (docs/reference/semantics/lease.md §4).
+        var header = node.Status.Header(node.PublishedState.Current.Kv.CurrentRevision);
+        node.Metrics.ServedRequests.Add();
+        if (node.PublishedState.Current is { Tenants.IsEmpty: false } root)
         {
-            return await requests.MoveNext(over).ConfigureAwait(false);
+            node.Gate.PassRenewal(root, authorizer.NoteUser(context, root));
         }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested || leaderLost.IsCancellationRequested)
-        {
-            throw ErrorMap.Exception(leaderLost.IsCancellationRequested ? KvError.NoLeader : KvError.Stopped);
-        }
+
+        var kept = await node.Leases.KeepAliveAsync(new LeaseId(id)).ConfigureAwait(false);
+        kept.Error.ThrowIfError();
+        node.Status.Stamp(header);                             // the renewal may have waited for an election
+        return new LeaseKeepAliveResponse { Header = header, ID = id, TTL = kept.TtlSeconds };
     }
 }

@@ -66,6 +66,41 @@ public sealed class SessionExpiryTests : IAsyncLifetime
         Assert.Equal(0UL, entries);
     }
 
+    [Fact]
+    public async Task A_session_is_renewed_while_the_store_is_busy()
+    {
+        var session = await CreateSessionAsync("""{"TTL":"1s"}""");
+        using var busy = new BusyStores([_node.Node]);
+        await busy.BeginAsync(_node.Node);
+        await BusyStores.QueueAsync(_node.Node, BusyStores.AddRole());
+        for (var i = 0; i < 2; i++)
+        {
+            _clock.Advance(_life * 0.9);
+            Assert.Contains(session, await PutAsync($"session/renew/{session}").WaitAsync(ServiceHost.Patience));
+        }
+    }
+
+    [Fact]
+    public async Task A_session_s_check_stays_alive_while_its_report_waits_for_the_store()
+    {
+        Assert.Empty(await PutAsync("agent/check/register", """{"Name":"job","TTL":"2s","Status":"passing"}"""));
+        var session = await CreateSessionAsync("""{"NodeChecks":["job"]}""");
+        using var busy = new BusyStores([_node.Node]);
+        await busy.BeginAsync(_node.Node);
+        await BusyStores.QueueAsync(_node.Node, BusyStores.AddRole());
+
+        var lessor = _node.Node.Leases.Lessor;
+        var lease = lessor.InOrderOfExpiry()[0];
+        var report = PutAsync("agent/check/pass/job");
+        _clock.Advance(_life * 0.9);
+        await Eventually.HoldsAsync(() => lessor.TryRemaining(lease, out var remaining, out _) && remaining > _life * 0.9);
+        _clock.Advance(_life * 0.9);
+        busy.End();
+
+        Assert.Empty(await report);
+        Assert.Contains(session, await PutAsync($"session/renew/{session}"));
+    }
+
     /// <summary>Lets a session acquire the lock and expire, and checks that this ends a blocking query for the key.</summary>
     private async Task ExpireLockAsync(string behavior, string lockDelay)
     {

@@ -103,6 +103,37 @@ public sealed class ClientConnectionTests : IAsyncLifetime, IConnectionLog
         await Eventually.HoldsAsync(() => _reasons.Any(static reason => reason.Contains("no memory for a reply", StringComparison.Ordinal)));
     }
 
+    [Fact]
+    public async Task A_session_is_renewed_while_its_reconnect_waits_for_the_store()
+    {
+        var session = (await FakeClient.ConnectAsync(_adapter)).SessionId;
+        using var busy = new BusyStores([Node]);
+        await busy.BeginAsync(Node);
+
+        var resuming = FakeClient.ConnectAsync(_adapter, session);
+        await UntilRenewedWithoutTrafficAsync();
+        busy.End();
+        Assert.Equal(session, (await resuming).SessionId);
+    }
+
+    [Fact]
+    public async Task A_session_is_renewed_while_its_queue_is_too_full_to_read_pings()
+    {
+        var client = await FakeClient.ConnectAsync(_adapter);
+        using var busy = new BusyStores([Node]);
+        await busy.BeginAsync(Node);
+
+        client.Send(Create("/waiting"));
+        for (var i = 0; i < 1100; i++)
+        {
+            client.Send(Read(OpCode.Exists, "/waiting"));
+        }
+
+        await UntilRenewedWithoutTrafficAsync();
+        busy.End();
+        Assert.Equal((RequestXid, ZooError.None), await client.ReceiveAsync());
+    }
+
     void IConnectionLog.Closed(ClientConnection connection, string reason) => _reasons.Enqueue(reason);
 
     ValueTask IConnectionLog.WroteAsync(ClientConnection connection, IReadOnlyList<byte[]> requests, IReadOnlyList<WriteResult>? results) => default;
@@ -133,6 +164,13 @@ public sealed class ClientConnectionTests : IAsyncLifetime, IConnectionLog
         var added = await Node.Tenants.Editor.EditAsync(new TenantEdit(TenantEdit.Add, "large", Subtrees: ["/large"]), user: "", _stopping.Token);
         Assert.True(added.Ok);
         return client;
+    }
+
+    /// <summary>Waits for more renewals than the two that earlier requests can cause.</summary>
+    private Task UntilRenewedWithoutTrafficAsync()
+    {
+        var renewed = Node.Leases.Lessor.Renewed;
+        return Eventually.HoldsAsync(() => Node.Leases.Lessor.Renewed > renewed + 2);
     }
 
     private ValueTask<Turn> TakeWholeShareAsync()

@@ -42,7 +42,10 @@ internal sealed class FakeClient : IClientSocket
 
     public string? CertificateSubject => null;
 
-    public static async Task<FakeClient> ConnectAsync(ZooKeeperAdapter adapter)
+    public long SessionId => _connection.Session!.Id;
+
+    /// <param name="session">The session to resume; 0 for a new one.</param>
+    public static async Task<FakeClient> ConnectAsync(ZooKeeperAdapter adapter, long session = 0)
     {
         var client = new FakeClient(adapter);
         adapter.Services.Store.Stopping.Register(client._connection.Close);
@@ -51,7 +54,7 @@ internal sealed class FakeClient : IClientSocket
         connect.WriteInt(0);
         connect.WriteLong(0);
         connect.WriteInt(40_000);
-        connect.WriteLong(0);
+        connect.WriteLong(session);
         connect.WriteBuffer(new byte[16]);
         client.Send(connect.Written.ToArray());
         await client.ReceiveAsync();

@@ -1,0 +1,8 @@
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Lease;
+
+/// <summary>The leases of a batch that were not renewed.</summary>
+/// <param name="Ended">Those that have expired or do not exist.</param>
+/// <param name="Deferred">Those with a grant or revocation that the leader has yet to apply. Ask again.</param>
+internal sealed record RenewedBatch(List<LeaseId> Ended, List<LeaseId> Deferred);

@@ -1,0 +1,89 @@
+using System.Threading.Channels;
+using Grpc.Core;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Gateway.Services;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Kv.Gateway.Tests.Services;
+
+/// <summary>The client renews leases 1 to 3. The renewal of lease 1 waits for the test.</summary>
+public sealed class KeepAliveStreamTests
+{
+    private readonly FakeTimeProvider _clock = new();
+    private readonly TaskCompletionSource _first = new();
+    private readonly Client _client = new();
+    private readonly List<long> _begun = [];
+    private Task _others = Task.CompletedTask;
+
+    [Theory]
+    [InlineData(100, 3)]
+    [InlineData(0, 1)]
+    public async Task Renewals_run_at_once_up_to_the_limit_and_are_answered_in_order(int limit, int begun)
+    {
+        var running = RunAsync(limit);
+        Assert.Equal(begun, _begun.Count);
+        _first.SetResult();
+        Assert.Equal("1 2 3", await _client.ReadAsync(3));
+        _client.HalfClosed.SetResult(false);
+        await running;
+    }
+
+    [Fact]
+    public async Task Responses_pass_one_that_takes_long()
+    {
+        var running = RunAsync(limit: 100);
+        _clock.Advance(KeepAliveStream.OrderTimeout);
+        Assert.Matches("2 3|3 2", await _client.ReadAsync(2));
+        _client.HalfClosed.SetResult(false);
+        _first.SetResult();
+        Assert.Equal("1", await _client.ReadAsync(1));
+        await running;
+    }
+
+    [Fact]
+    public async Task A_failed_renewal_ends_the_stream_while_others_wait_and_the_client_sends_nothing()
+    {
+        _others = new TaskCompletionSource().Task;
+        var running = RunAsync(limit: 100);
+        var failure = new RpcException(Status.DefaultCancelled);
+        _first.SetException(failure);
+        Assert.Same(failure, await Assert.ThrowsAsync<RpcException>(() => running));
+    }
+
+    private async Task RunAsync(int limit)
+    {
+        using var reading = new CancellationTokenSource();
+        var stream = new KeepAliveStream(RenewAsync, _client, new KeepAliveStream.ReadAhead(limit), _clock);
+        await stream.RunAsync(_client, reading).WaitAsync(ServiceHost.Patience);
+    }
+
+    private async ValueTask<LeaseKeepAliveResponse> RenewAsync(long lease)
+    {
+        _begun.Add(lease);
+        await (lease == 1 ? _first.Task : _others);
+        return new LeaseKeepAliveResponse { ID = lease };
+    }
+
+    private sealed class Client : IAsyncStreamReader<LeaseKeepAliveRequest>, IAsyncStreamWriter<LeaseKeepAliveResponse>
+    {
+        private readonly Channel<long> _answered = Channel.CreateUnbounded<long>();
+
+        public TaskCompletionSource<bool> HalfClosed { get; } = new();
+
+        public LeaseKeepAliveRequest Current { get; } = new();
+
+        public WriteOptions? WriteOptions { get; set; }
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) =>
+            ++Current.ID <= 3 ? Task.FromResult(true) : HalfClosed.Task.WaitAsync(cancellationToken);
+
+        public Task WriteAsync(LeaseKeepAliveResponse message) => _answered.Writer.WriteAsync(message.ID).AsTask();
+
+        public async Task<string> ReadAsync(int count)
+        {
+            var leases = _answered.Reader.ReadAllAsync().Take(count).ToArrayAsync();
+            return string.Join(' ', await leases.AsTask().WaitAsync(ServiceHost.Patience));
+        }
+    }
+}
