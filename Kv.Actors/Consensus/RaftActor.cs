@@ -68,6 +68,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         Command<RaftCommand.AskLeaseIndex>(AskLeaseIndex);
         Command<RaftCommand.BeginReadRound>(_ => BeginReadRound());
         Command<RaftCommand.GroupTimeout>(_ => EndGroupWait());
+        Command<RaftCommand.CheckIdle>(_ => AnnounceCommitIfIdle());
         Command<RaftCommand.TransferLeader>(TransferLeader);
         Command<RaftCommand.AskProgress>(AskProgress);
         Command<RaftCommand.Replace>(Replace);

@@ -3,6 +3,36 @@ namespace Kv.Actors.Raft;
 /// <content>The leader's appends, snapshots and heartbeats.</content>
 public sealed partial class RaftCore
 {
+    /// <summary>Whether this leader has committed its whole log, and a follower would learn of that only from the next append or heartbeat.</summary>
+    internal bool WithholdsCommit()
+    {
+        if (Role != Role.Leader || _log.Committed < _log.LastIndex)
+        {
+            return false;
+        }
+
+        foreach (var peer in _peers.All)
+        {
+            if (peer.CanWaitForCommit && peer.MayMissCommit(SendableCommit))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Sends the commit index to the followers that lack it.</summary>
+    internal void AnnounceCommit()
+    {
+        foreach (var peer in _peers.All)
+        {
+            peer.Await(SendableCommit);
+        }
+
+        _broadcastAppend = Role == Role.Leader;
+    }
+
     /// <summary>
     /// Whether to send a follower a message only to report a commit: the follower waits for it, or it may be a membership change. Otherwise such messages would
     /// be half of all messages with a single writer.

@@ -34,6 +34,26 @@ public sealed class CommitMessageTests
     }
 
     [Fact]
+    public void An_idle_leader_announces_the_commit_once_to_the_followers_that_lack_it()
+    {
+        Propose(12);
+        Turn();
+        Assert.True(_leader.WithholdsCommit());
+        _leader.AnnounceCommit();
+        Assert.Equal([(2UL, 12UL)], Told(Turn()));
+        Assert.False(_leader.WithholdsCommit());
+    }
+
+    [Fact]
+    public void A_leader_with_entries_in_flight_is_not_idle()
+    {
+        _leader.Propose(new byte[] { 1 });
+        Propose(12);
+        Turn();
+        Assert.False(_leader.WithholdsCommit());
+    }
+
+    [Fact]
     public void The_commit_of_a_forwarded_write_is_sent_at_once()
     {
         _leader.Step(new RaftMessage.Propose([new Entry(0, 0, EntryType.Normal, new byte[] { 1 })]) { From = 2, To = 1, Term = 2 });
