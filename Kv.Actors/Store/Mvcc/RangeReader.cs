@@ -68,7 +68,7 @@ internal static class RangeReader
 
         if (query.Target == RangeTarget.Value)
         {
-            ValueOrder.Sort(kvs.AsSpan(0, length), query.Order == RangeOrder.Descend, (int)MemoryBudget.OfProcess.LogBytes);
+            ValueOrder.Sort(kvs.AsSpan(0, length), query.Order == RangeOrder.Descend, (int)MemoryBudget.OfProcess.LogBytes, query.Limit);
         }
         else if (query.Target != RangeTarget.Key || query.Order == RangeOrder.Descend)
         {

@@ -26,8 +26,26 @@ public sealed class ValueOrderTests
                 var sorted = kvs.ToArray();
                 ValueOrder.Sort(sorted, descend, maxBytes: random.Next(200));
                 Assert.Equal(expected, sorted);
+
+                var limit = random.Next(1, 10);
+                random.Shuffle(sorted);
+                ValueOrder.Sort(sorted, descend, maxBytes: random.Next(200), limit);
+                Assert.Equal(expected.Take(limit), sorted.Take(limit));
             }
         }
+    }
+
+    [Theory]
+    [InlineData(1, 0, 1000)]
+    [InlineData(10, 0, 2000)]
+    [InlineData(10, 10, 1100)]
+    public void Values_that_begin_alike_are_read_again_only_for_ties_within_the_limit(int beginnings, int limit, int maxReads)
+    {
+        var file = new TextFile();
+        var values = Enumerable.Range(0, 1000).Select(i => $"{i % beginnings}{new string('a', 500)}{i * 37 % 1000:000}{new string('z', 500)}");
+        var kvs = values.Select((value, i) => file.Add($"k{i}", value, isInFile: true)).ToArray();
+        ValueOrder.Sort(kvs, descend: false, maxBytes: 16 * kvs.Length, limit);
+        Assert.InRange(file.Reads, kvs.Length, maxReads);
     }
 
     private static string Text(Random random) => new string('a', random.Next(8)) + (char)('a' + random.Next(3));
@@ -37,6 +55,8 @@ public sealed class ValueOrderTests
     private sealed class TextFile : ValueFile
     {
         private readonly List<byte> _bytes = [];
+
+        public int Reads { get; private set; }
 
         internal override string Path => "values";
 
@@ -48,6 +68,10 @@ public sealed class ValueOrderTests
             return new KeyVersion(Encoding.UTF8.GetBytes(key), place, new Revision(2, 0), 2, 1, LeaseId.None);
         }
 
-        internal override void Read(Span<byte> target, long offset, uint checksum) => _bytes.GetRange((int)offset, target.Length).ToArray().CopyTo(target);
+        internal override void Read(Span<byte> target, long offset, uint checksum)
+        {
+            Reads++;
+            _bytes.GetRange((int)offset, target.Length).ToArray().CopyTo(target);
+        }
     }
 }
