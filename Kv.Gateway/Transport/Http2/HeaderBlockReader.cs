@@ -26,6 +26,9 @@ internal sealed class HeaderBlockReader(ClientMemory memory, byte[][] knownField
     /// <summary>Whether the block has a request's headers rather than trailers.</summary>
     public bool IsRequest { get; private set; }
 
+    /// <summary>Whether the block's priority makes its stream depend on itself.</summary>
+    public bool DependsOnItself { get; set; }
+
     public RequestHead Head { get; } = new();
 
     /// <summary>Whether all fields are allowed in trailers.</summary>

@@ -21,14 +21,14 @@ internal enum FieldKind
     /// <summary>The field <c>:scheme</c>.</summary>
     Scheme,
 
-    /// <summary>The field <c>:protocol</c>.</summary>
-    Protocol,
-
     /// <summary>The field <c>host</c>.</summary>
     Host,
 
     /// <summary>The field <c>content-type</c>.</summary>
     ContentType,
+
+    /// <summary>The field <c>content-length</c>.</summary>
+    ContentLength,
 
     /// <summary>A field that gRPC or the application reads. It is kept even when the header list is very long.</summary>
     Known,
@@ -52,6 +52,9 @@ internal sealed class HeaderField(byte[] name, byte[] value, int staticIndex, by
     private static readonly SearchValues<byte> _nameBytes = SearchValues.Create("!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyz"u8);
     private static readonly SearchValues<byte> _controls = SearchValues.Create(
         [.. Enumerable.Range(0, 32).Where(static b => b != '\t').Select(static b => (byte)b), 0x7f]);
+
+    private static readonly byte[][] _connectionNames =
+        [[.. "connection"u8], [.. "proxy-connection"u8], [.. "keep-alive"u8], [.. "transfer-encoding"u8], [.. "upgrade"u8]];
 
     public byte[] Name { get; } = name;
 
@@ -81,7 +84,7 @@ internal sealed class HeaderField(byte[] name, byte[] value, int staticIndex, by
     /// <summary>Whether this is the field of that name, in lower case.</summary>
     public bool IsNamed(string name) => Ascii.Equals(Name, name);
 
-    /// <summary>Validates the name and value by Go's rules, then classifies the field.</summary>
+    /// <summary>Validates the name and value, then classifies the field.</summary>
     private static FieldKind Classify(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, byte[][] known)
     {
         if (value.ContainsAny(_controls))
@@ -95,11 +98,10 @@ internal sealed class HeaderField(byte[] name, byte[] value, int staticIndex, by
                 : pseudo.SequenceEqual("authority"u8) ? FieldKind.Authority
                 : pseudo.SequenceEqual("method"u8) ? FieldKind.Method
                 : pseudo.SequenceEqual("scheme"u8) ? FieldKind.Scheme
-                : pseudo.SequenceEqual("protocol"u8) ? FieldKind.Protocol
                 : FieldKind.Invalid;
         }
 
-        if (name.IsEmpty || name.ContainsAnyExcept(_nameBytes) || name.SequenceEqual("connection"u8))
+        if (name.IsEmpty || name.ContainsAnyExcept(_nameBytes) || IsConnectionSpecific(name, value))
         {
             return FieldKind.Invalid;
         }
@@ -109,10 +111,19 @@ internal sealed class HeaderField(byte[] name, byte[] value, int staticIndex, by
             return FieldKind.Host;
         }
 
+        if (name.SequenceEqual("content-length"u8))
+        {
+            return FieldKind.ContentLength;
+        }
+
         return name.SequenceEqual("content-type"u8) ? FieldKind.ContentType
             : name.StartsWith("grpc-"u8) || IsOneOf(known, name) ? FieldKind.Known
             : FieldKind.Other;
     }
+
+    /// <summary>Whether a field belongs to HTTP/1.1 only (RFC 9113, section 8.2.2).</summary>
+    private static bool IsConnectionSpecific(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>
+        name.SequenceEqual("te"u8) ? !Ascii.EqualsIgnoreCase(value, "trailers"u8) : IsOneOf(_connectionNames, name);
 
     private static string? ProblemOf(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>
         BinaryMetadata.IsName(name) ? BinaryMetadata.Problem(name, value)

@@ -6,6 +6,8 @@ namespace Kv.Gateway.Http2;
 /// <content>The frames that a client may send, and what each of them does (RFC 9113, section 6).</content>
 internal sealed partial class Http2Connection
 {
+    private const int PriorityBytes = 5;
+
     private bool TryProcessFrame(ref ReadOnlySequence<byte> buffer)
     {
         if (!FrameHead.TryRead(buffer, out var head))
@@ -48,7 +50,7 @@ internal sealed partial class Http2Connection
                 break;
             case FrameType.Reset:
                 Expect(head.Length == 4, Http2Error.FrameSize);
-                Expect(head.Stream != 0 && head.Stream <= _lastStream, Http2Error.Protocol);
+                Expect(HasBegun(head.Stream), Http2Error.Protocol);
                 Output.Close(head.Stream)?.Abort();
                 break;
             case FrameType.Settings:
@@ -62,17 +64,8 @@ internal sealed partial class Http2Connection
                 break;
             case FrameType.Continuation or FrameType.PushPromise:
                 throw new Http2ConnectionException(Http2Error.Protocol, $"an unexpected frame of type {(int)head.Type}");
-            case FrameType.Priority:                           // deprecated: only validated
-                Expect(head.Stream != 0, Http2Error.Protocol);
-                if (head.Length != 5)
-                {
-                    Expect(head.Stream <= _lastStream, Http2Error.FrameSize);          // a stream that is idle cannot be reset
-                    if (Output.Find(head.Stream) is { } prioritized)
-                    {
-                        ResetStream(prioritized, Http2Error.FrameSize);
-                    }
-                }
-
+            case FrameType.Priority:
+                ProcessPriority(head, SpanOf(payload));
                 break;
             case FrameType.GoAway:                             // only announces that no more requests will come
                 Expect(head.Stream == 0, Http2Error.Protocol);
@@ -89,9 +82,31 @@ internal sealed partial class Http2Connection
 
     private static void Expect(bool isSo, Http2Error otherwise) => Http2ConnectionException.ThrowUnless(isSo, otherwise);
 
+    private static int DependencyIn(ReadOnlySpan<byte> priority) => BinaryPrimitives.ReadInt32BigEndian(priority) & int.MaxValue;
+
+    /// <summary>Whether a stream is open or closed, and not idle. Even ids belong to the server, which begins no stream.</summary>
+    private bool HasBegun(int stream) => stream % 2 == 1 && stream <= _lastStream;
+
+    /// <summary>Validates a priority. It has no effect, because priorities are deprecated.</summary>
+    private void ProcessPriority(in FrameHead head, ReadOnlySpan<byte> payload)
+    {
+        Expect(head.Stream != 0, Http2Error.Protocol);
+        if (head.Length == PriorityBytes && DependencyIn(payload) != head.Stream)
+        {
+            return;
+        }
+
+        var error = head.Length == PriorityBytes ? Http2Error.Protocol : Http2Error.FrameSize;
+        Expect(HasBegun(head.Stream), error);                  // a stream that is idle cannot be reset
+        if (Output.Find(head.Stream) is { } stream)
+        {
+            ResetStream(stream, error);
+        }
+    }
+
     private void ProcessData(in FrameHead head, ReadOnlySequence<byte> payload)
     {
-        Expect(head.Stream != 0 && head.Stream <= _lastStream, Http2Error.Protocol);
+        Expect(HasBegun(head.Stream), Http2Error.Protocol);
         if (!_receiveWindow.TryReceive(head.Length))
         {
             throw new Http2ConnectionException(Http2Error.FlowControl, "more data than the window allows");
@@ -125,6 +140,14 @@ internal sealed partial class Http2Connection
         }
 
         var isLast = (head.Flags & FrameFlags.EndStream) != 0;
+        stream.AwaitedBytes -= payload.Length;
+        if (stream.AwaitedBytes < 0 || (isLast && stream.AwaitedBytes > 0))
+        {
+            Consume(head.Length);
+            ResetStream(stream, Http2Error.Protocol);
+            return;
+        }
+
         stream.IsInputOver = isLast;
         if (head.Length > payload.Length)
         {
@@ -159,11 +182,13 @@ internal sealed partial class Http2Connection
     {
         Expect(head.Stream % 2 == 1, Http2Error.Protocol);
         var isPadded = (head.Flags & FrameFlags.Padded) != 0;
-        var before = (isPadded ? 1 : 0) + ((head.Flags & FrameFlags.Priority) != 0 ? 5 : 0);
+        var hasPriority = (head.Flags & FrameFlags.Priority) != 0;
+        var before = (isPadded ? 1 : 0) + (hasPriority ? PriorityBytes : 0);
         Expect(payload.Length >= before, Http2Error.FrameSize);
         var behind = isPadded ? payload[0] : 0;
         Expect(before + behind <= payload.Length, Http2Error.Protocol);
         _block.Begin(head.Stream, endsStream: (head.Flags & FrameFlags.EndStream) != 0, isRequest: head.Stream > _lastStream);
+        _block.DependsOnItself = hasPriority && DependencyIn(payload[(before - PriorityBytes)..]) == head.Stream;
         ProcessBlock(head, payload[before..^behind]);
     }
 
@@ -190,9 +215,13 @@ internal sealed partial class Http2Connection
         _lastStream = id;
         _begun++;
         var head = _block.Head;
-        head.Finish();
+        head.Finish(_block.EndsStream);
         Http2Stream? stream = null;
-        if (Output.IsFull(_limits.MaxStreams))
+        if (_block.DependsOnItself)
+        {
+            Output.SendReset(id, Http2Error.Protocol);
+        }
+        else if (Output.IsFull(_limits.MaxStreams))
         {
             Output.SendReset(id, Http2Error.RefusedStream);
         }
@@ -226,7 +255,7 @@ internal sealed partial class Http2Connection
         {
             ResetStream(stream, Http2Error.StreamClosed);
         }
-        else if (!_block.EndsStream || !_block.AreTrailersValid)
+        else if (!_block.EndsStream || !_block.AreTrailersValid || _block.DependsOnItself || stream.AwaitedBytes > 0)
         {
             ResetStream(stream, Http2Error.Protocol);
         }
@@ -264,7 +293,7 @@ internal sealed partial class Http2Connection
     private void ProcessWindowUpdate(in FrameHead head, ReadOnlySpan<byte> payload)
     {
         Expect(head.Length == 4, Http2Error.FrameSize);
-        Expect(head.Stream <= _lastStream, Http2Error.Protocol);
+        Expect(head.Stream == 0 || HasBegun(head.Stream), Http2Error.Protocol);
         var bytes = BinaryPrimitives.ReadInt32BigEndian(payload) & int.MaxValue;
         if (bytes > 0 && Output.TryEnlargeWindow(head.Stream, bytes))
         {

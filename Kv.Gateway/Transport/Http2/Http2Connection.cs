@@ -116,6 +116,7 @@ internal sealed partial class Http2Connection
     public void Open(Http2Stream stream)
     {
         stream.IsInputOver = _block.EndsStream;                // before any response can be sent
+        stream.AwaitedBytes = _block.Head.ContentLength;
         Output.Open(stream);
     }
 

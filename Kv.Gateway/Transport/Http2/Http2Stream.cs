@@ -14,6 +14,9 @@ internal abstract class Http2Stream(Http2Connection connection, int id)
     /// <summary>Whether the client has ended its side of the stream.</summary>
     public bool IsInputOver { get; set; }
 
+    /// <summary>The bytes of data that <c>content-length</c> has announced and that have not arrived; null without that field.</summary>
+    public long? AwaitedBytes { get; set; }
+
     /// <summary>Nothing more is sent: the response is complete, or either side has reset the stream.</summary>
     public bool IsOutputOver { get; set; }
 

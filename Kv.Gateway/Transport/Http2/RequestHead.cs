@@ -1,10 +1,11 @@
 using System.Buffers;
+using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Kv.Gateway.Http2;
 
-/// <summary>The headers of one request, validated as grpc-go does. Each connection reuses one instance.</summary>
+/// <summary>The headers of one request, validated by RFC 9113, section 8. Each connection reuses one instance.</summary>
 /// <remarks>
 /// A proxy or client library may send any <c>:authority</c> or thousands of metadata fields, and neither ends the connection. Of a very long header list, only
 /// the first fields and those that this server reads are kept.
@@ -24,7 +25,7 @@ internal sealed class RequestHead
     private readonly List<HeaderField> _fields = [];
     private HeaderField? _method, _contentType, _authority;
     private string? _problem;                                  // describes the last invalid field
-    private int _authorities, _hosts, _schemes, _protocols, _kept;
+    private int _authorities, _hosts, _schemes, _kept;
     private long _bytes;
     private bool _hasRegular;
 
@@ -45,6 +46,9 @@ internal sealed class RequestHead
 
     /// <summary><c>content-type</c>; null when there is none.</summary>
     public HeaderField? ContentType => _contentType;
+
+    /// <summary><c>content-length</c>; null when there is none.</summary>
+    public long? ContentLength { get; private set; }
 
     /// <summary><c>:authority</c>, or else <c>host</c>. HTTP endpoints may use it; gRPC calls do not.</summary>
     public string Host => _authority?.Text ?? "";
@@ -80,11 +84,11 @@ internal sealed class RequestHead
         switch (field.Kind)
         {
             case FieldKind.Method:
-                Expect(_method is null);
+                Expect(_method is null && field.Value.Length > 0);
                 _method = field;
                 break;
             case FieldKind.Path:
-                Expect(Path is null);
+                Expect(Path is null && field.Value.Length > 0);
                 Path = field;
                 break;
             case FieldKind.Authority:
@@ -92,10 +96,12 @@ internal sealed class RequestHead
                 _authority = field;
                 break;
             case FieldKind.Scheme:
-                Expect(++_schemes == 1);
+                Expect(++_schemes == 1 && field.Value.Length > 0);
                 break;
-            case FieldKind.Protocol:
-                Expect(++_protocols == 1);
+            case FieldKind.ContentLength:
+                Expect(long.TryParse(field.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var length) && length == (ContentLength ?? length));
+                ContentLength = length;
+                Keep(field, MaxFields, MaxBytes);
                 break;
             case FieldKind.Host:
                 _hosts++;
@@ -114,8 +120,12 @@ internal sealed class RequestHead
     }
 
     /// <summary>Validates the headers as a whole, after the last field.</summary>
-    public void Finish()
+    /// <param name="endsStream">Whether the request has no data.</param>
+    public void Finish(bool endsStream)
     {
+        var isConnect = Method.SequenceEqual("CONNECT"u8);
+        Expect(isConnect ? Path is null && _schemes == 0 && _authorities == 1 : _method is not null && Path is not null && _schemes == 1);
+        Expect(!endsStream || ContentLength is null or 0);
         IsCall = _contentType is not null && IsGrpcType(_contentType.Value);
         HeldBytes = (Path?.Size ?? 0) + (_authority?.Size ?? 0);
         if (!Fields.AsSpan().SequenceEqual(CollectionsMarshal.AsSpan(_fields)))
@@ -139,7 +149,7 @@ internal sealed class RequestHead
         {
             Refusal = (400, _problem);
         }
-        else if (!isPost && (IsCall || Method.IsEmpty || Method.ContainsAnyExcept(_methodBytes)))
+        else if (!isPost && (IsCall || isConnect || Method.ContainsAnyExcept(_methodBytes)))
         {
             Refusal = (405, $"Received a HEADERS frame with :method \"{Encoding.UTF8.GetString(Method)}\" which should be POST");
         }
@@ -151,7 +161,8 @@ internal sealed class RequestHead
         _fields.Clear();
         Fields = _kept > HpackDecoder.TableBytes ? [] : Fields;      // more than the client's table can repeat, so keeping them would only use memory
         (_method, Path, _contentType, _authority, _problem, Refusal, Reset) = (null, null, null, null, null, null, Http2Error.None);
-        (_authorities, _hosts, _schemes, _protocols, _kept, _bytes, _hasRegular) = (0, 0, 0, 0, 0, 0, false);
+        (_authorities, _hosts, _schemes, _kept, _bytes, _hasRegular) = (0, 0, 0, 0, 0, false);
+        ContentLength = null;
     }
 
     /// <summary>Whether a content type is gRPC's: <c>application/grpc</c>, <c>application/grpc+proto</c>.</summary>
@@ -160,7 +171,7 @@ internal sealed class RequestHead
 
     private void Expect(bool isSo)
     {
-        if (!isSo)
+        if (!isSo && Reset == Http2Error.None)
         {
             Reset = Http2Error.Protocol;
         }

@@ -34,6 +34,7 @@ public sealed class KestrelRulesTests(KestrelRulesTests.Host kestrel) : IClassFi
         "8.2.1: upper case", "8.2.1: a line break in a value", "8.2.1: a zero in a value",
         "8.2.2: a field of HTTP/1.1's connections", "8.3: an unknown pseudo-header field",
         "8.3: a response's pseudo-header field", "8.3: a pseudo-header field behind others", "8.3.1: two methods",
+        "6.3: a stream that depends on itself", "6.3: a new stream that depends on itself",
         "8.3.1: two paths", "8.3.1: two schemes", "8.3.1: two authorities",
     ];
 
@@ -43,7 +44,6 @@ public sealed class KestrelRulesTests(KestrelRulesTests.Host kestrel) : IClassFi
         ["5.1: WINDOW_UPDATE, PRIORITY and RST_STREAM behind the client's reset"] = "reset 1 5",       // either may be: such frames "MAY" be errors
         ["5.1.1: a number that was passed over"] = "goaway 5",         // "a connection error of type PROTOCOL_ERROR"
         ["6.1: padding without a length"] = "goaway 6",                // too much padding (6.1) and too short a frame (4.2) at once
-        ["6.3: a stream that depends on itself"] = "goaway 1",         // RFC 7540's rule; 9113 has no priorities any more
         ["8.2.1: a blank in a name"] = "",                             // "MUST NOT contain characters in the ranges 0x00-0x20", and such a message is malformed
         ["8.2.1: a colon in a name"] = "",                             // "MUST NOT include a colon"
         ["8.2.1: no name"] = "goaway 9",                               // HPACK has nothing against it; it is the message that is malformed

@@ -6,8 +6,7 @@ namespace Kv.Gateway.Tests.Http2;
 /// <summary>The HTTP/2 and HPACK rules for client input, by section, and whether a violation ends the stream or the connection.</summary>
 /// <remarks>
 /// Error codes: 1 protocol, 3 flow control, 5 stream closed, 6 frame size, 9 compression. Where the RFC asks for the end of a stream, the others go
-/// on. Not checked: a wrong <c>content-length</c>, <c>te</c>, <c>transfer-encoding</c>, blanks around values and a missing <c>:scheme</c>, which etcd
-/// does not check either.
+/// on. docs/reference/grpc-servers.md lists the rules that this server does not enforce.
 /// </remarks>
 internal static class ProtocolRules
 {
@@ -57,6 +56,7 @@ internal static class ProtocolRules
         ["5.1: DATA and trailers that crossed the server's reset"] =
             ("reset 1 1", [.. _open, .. Frame(Window, 0, 1, Number(0)), .. Frame(Data, 0, 1, [0]), .. Frame(Headers, EndHeaders | End, 1, _trailer)]),
         ["5.1.1: an even number"] = ("goaway 1", Frame(Headers, EndHeaders, 2, Range)),
+        ["5.1.1: RST_STREAM of an even number"] = ("goaway 1", [.. Frame(Headers, EndHeaders, 3, _watch), .. Frame(Reset, 0, 2, Number(8))]),
         ["5.1.1: a number that was passed over"] = ("goaway 1", [.. Frame(Headers, EndHeaders, 5, _watch), .. Frame(Headers, EndHeaders, 3, _watch)]),
         ["5.1.1: a number that is not the next"] = (Fine, [.. _open, .. Frame(Headers, EndHeaders, 5, _watch)]),
         ["5.5: an unknown frame of an idle stream"] = (Fine, Frame(0x16, 0, 9, [1])),
@@ -72,7 +72,9 @@ internal static class ProtocolRules
         ["6.2: a priority cut off"] = ("goaway 6", Frame(Headers, EndHeaders | HasPriority, 1, [0, 0])),
         ["6.3: PRIORITY of the connection"] = ("goaway 1", Frame(Priority, 0, 0, new byte[5])),
         ["6.3: a short PRIORITY"] = ("reset 1 6", [.. _open, .. Frame(Priority, 0, 1, new byte[4])]),
-        ["6.3: a stream that depends on itself"] = (Fine, [.. _open, .. Frame(Priority, 0, 1, [0, 0, 0, 1, 16])]),
+        ["6.3: a stream that depends on itself"] = ("reset 1 1", [.. _open, .. Frame(Priority, 0, 1, [0, 0, 0, 1, 16])]),
+        ["6.3: a new stream that depends on itself"] = ("reset 1 1", Frame(Headers, EndHeaders | HasPriority, 1, [0, 0, 0, 1, 16, .. _watch])),
+        ["6.3: an idle stream that depends on itself"] = ("goaway 1", Frame(Priority, 0, 1, [0, 0, 0, 1, 16])),
         ["6.4: RST_STREAM of the connection"] = ("goaway 1", Frame(Reset, 0, 0, Number(8))),
         ["6.4: a short RST_STREAM"] = ("goaway 6", [.. _open, .. Frame(Reset, 0, 1, new byte[3])]),
         ["6.5: an acknowledgement that says something"] = ("goaway 6", Frame(Settings, Ack, 0, new byte[6])),
@@ -118,6 +120,7 @@ internal static class ProtocolRules
         ["8.1: trailers"] = (Fine, [.. _open, .. Frame(Headers, EndHeaders | End, 1, _trailer)]),
         ["8.1: trailers that are not the end"] = ("reset 1 1", [.. _open, .. Frame(Headers, EndHeaders, 1, _trailer)]),
         ["8.1: pseudo-header fields in trailers"] = ("reset 1 1", [.. _open, .. Frame(Headers, EndHeaders | End, 1, Field(":method", "POST"))]),
+        ["8.1.1: a content-length without data"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. _watch, .. Field("content-length", "1")])),
         ["8.2.1: upper case in trailers"] = ("reset 1 1", [.. _open, .. Frame(Headers, EndHeaders | End, 1, Field("X", "1"))]),
         ["8.2.1: upper case"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Range, .. Field("X", "1")])),
         ["8.2.1: a line break in a value"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Range, .. Field("x", "1\r\ny: 2")])),
@@ -129,6 +132,9 @@ internal static class ProtocolRules
         ["8.3: an unknown pseudo-header field"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Field(":x", "1"), .. Range])),
         ["8.3: a response's pseudo-header field"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Field(":status", "200"), .. Range])),
         ["8.3: a pseudo-header field behind others"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. _trailer, .. Range])),
+        ["8.3.1: no method"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Field(":scheme", "http"), .. Field(":path", "/")])),
+        ["8.3.1: no scheme"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Field(":method", "GET"), .. Field(":path", "/")])),
+        ["8.3.1: no path"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Field(":method", "GET"), .. Field(":scheme", "http")])),
         ["8.3.1: two methods"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Field(":method", "POST"), .. Range])),
         ["8.3.1: two paths"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Field(":path", "/"), .. Range])),
         ["8.3.1: two schemes"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Field(":scheme", "http"), .. Range])),
@@ -164,13 +170,13 @@ internal static class ProtocolRules
         ["6.3: a table larger than allowed"] = ("goaway 9", Frame(Headers, EndHeaders, 1, [0x3f, 0xe2, 0x1f, .. Range])),
     };
 
-    private static byte[] Head(string path) =>
+    public static byte[] Head(string path) =>
         [
             .. Field(":method", "POST"), .. Field(":scheme", "http"), .. Field(":path", path),
             .. Field(":authority", "x"), .. Field("content-type", "application/grpc"),
         ];
 
-    private static byte[] Number(int number)
+    public static byte[] Number(int number)
     {
         var bytes = new byte[4];
         BinaryPrimitives.WriteInt32BigEndian(bytes, number);

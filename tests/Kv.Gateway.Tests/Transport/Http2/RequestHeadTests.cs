@@ -4,7 +4,7 @@ using static Kv.Gateway.Tests.Http2.RawHttp2;
 
 namespace Kv.Gateway.Tests.Http2;
 
-/// <summary>Request headers for which Kestrel would close the connection. Here each gets the answer of etcd 3.5.30, and the connection stays open.</summary>
+/// <summary>Request headers for which Kestrel would close the connection. Here each is served or fails alone, and the connection stays open.</summary>
 public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
 {
     private const string Served = "200 0", Malformed = "reset 1", TooLong = "reset 6";   // :status and grpc-status, or the code of the stream's reset
@@ -102,6 +102,7 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     [InlineData("m", "a\u0001b", Malformed)]
     [InlineData("m", "a\tb", Served)]
     [InlineData("m", "ü", Served)]
+    [InlineData("m", " a ", Served)]
     [InlineData("Upper", "a", Malformed)]
     [InlineData("a b", "a", Malformed)]
     [InlineData("ü", "a", Malformed)]
@@ -109,12 +110,14 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     [InlineData("a:b", "a", Malformed)]
     [InlineData(":path", "/late", Malformed)]
     [InlineData("connection", "close", Malformed)]
-    [InlineData("transfer-encoding", "chunked", Served)]
-    [InlineData("te", "gzip", Served)]
-    [InlineData("content-length", "9", Served)]
-    [InlineData("content-length", "many", Served)]
+    [InlineData("transfer-encoding", "chunked", Malformed)]
+    [InlineData("te", "gzip", Malformed)]
+    [InlineData("content-length", "8", Served)]
+    [InlineData("content-length", "7", Malformed)]
+    [InlineData("content-length", "9", Malformed)]
+    [InlineData("content-length", "many", Malformed)]
     [InlineData("host", "a,b", Served)]
-    public async Task A_field_is_parsed_as_in_Go_and_fails_at_most_one_call(string name, string value, string answer)
+    public async Task A_malformed_field_fails_at_most_one_call(string name, string value, string answer)
     {
         using var connection = await ConnectAsync(node.Endpoint);
         Assert.Equal(answer, await connection.CallAsync([.. _good, .. Field(name, value)], frameBytes: 20));
@@ -157,7 +160,7 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
 
     [Theory]
     [InlineData("POST", "etcdserverpb.KV/Range", "200 12 malformed method name: \"etcdserverpb.KV/Range\"")]
-    [InlineData("POST", "", "200 12 malformed method name: \"\"")]
+    [InlineData("POST", "", Malformed)]
     [InlineData("POST", "*", "200 12 malformed method name: \"*\"")]
     [InlineData("POST", "/etcdserverpb.KV/%52ange", "200 12 unknown method %2552ange for service etcdserverpb.KV")]
     [InlineData("POST", "/etcdserverpb.KV/Range%zz", "200 12 unknown method Range%25zz for service etcdserverpb.KV")]
