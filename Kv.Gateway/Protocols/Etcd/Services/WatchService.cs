@@ -23,17 +23,21 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
         WatchStream? stream = null;
         IDisposable? tracked = null;
         var ending = Task.CompletedTask;
+        var remaining = new RemainingWatchers();
         try
         {
             while (await requestStream.MoveNext(over.Token).ConfigureAwait(false))
             {
                 if (stream is not null)
                 {
+                    remaining.Note(requestStream.Current);
                     await RequestAsync(stream, requestStream.Current, context).ConfigureAwait(false);
                 }
                 else if (await FirstAsync(requestStream.Current, responseStream, context).ConfigureAwait(false) is { } first)
                 {
-                    stream = await node.OpenWatchAsync(batch => WriteAsync(batch, responseStream), context.AccountIn(node.Memory)).ConfigureAwait(false);
+                    remaining.Note(requestStream.Current);
+                    var account = context.AccountIn(node.Memory);
+                    stream = await node.OpenWatchAsync(batch => WriteAsync(batch, responseStream, remaining), account).ConfigureAwait(false);
                     watches?.Add(stream, context);
                     tracked = Track(stream, first.User);
                     ending = EndWithAsync(stream, over);
@@ -43,7 +47,14 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
             }
 
             // half-closed: the watchers stay, and events continue.
-            await (stream?.Ended ?? Task.Delay(Timeout.InfiniteTimeSpan, over.Token)).ConfigureAwait(false);
+            var ended = stream?.Ended ?? Task.Delay(Timeout.InfiniteTimeSpan, over.Token);
+            var isJson = context.Header("grpcgateway-accept") is not null;
+            if (isJson && await Task.WhenAny(ended, remaining.WhenLastIsDenied()).ConfigureAwait(false) != ended)
+            {
+                throw ErrorMap.Exception(KvError.PermissionDenied);
+            }
+
+            await ended.ConfigureAwait(false);
         }
         catch (OperationCanceledException)
             when (stopping.IsCancellationRequested || leaderLost.IsCancellationRequested || !context.CancellationToken.IsCancellationRequested)
@@ -119,7 +130,7 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
     }
 
     /// <summary>Writes a batch of responses with a single flush.</summary>
-    private async Task WriteAsync(WatchResponseBatch batch, IServerStreamWriter<WatchFrame> writer)
+    private async Task WriteAsync(WatchResponseBatch batch, IServerStreamWriter<WatchFrame> writer, RemainingWatchers? remaining = null)
     {
         var header = new WatchHeader(node.Status.Cluster.Value, node.Status.Self.Value, node.Status.Raft.Term);
         for (var i = 0; i < batch.Responses.Length; i++)
@@ -128,6 +139,7 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
             try
             {
                 await writer.WriteAsync(new WatchFrame(batch.Responses[i], header)).ConfigureAwait(false);
+                remaining?.Note(batch.Responses[i]);
             }
             catch (LostValueException)
             {
