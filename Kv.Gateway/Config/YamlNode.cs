@@ -31,9 +31,18 @@ internal abstract partial record YamlNode(long Line)
     /// <exception cref="YamlException">The text is not valid YAML.</exception>
     public static YamlNode? Parse(string text)
     {
-        var parser = new Parser(new StringReader(text));
-        parser.Consume<StreamStart>();
-        return parser.TryConsume<DocumentStart>(out _) ? Read(parser, []) : null;
+        var scanner = new Scanner(new StringReader(text));
+        var parser = new Parser(scanner);
+        try
+        {
+            parser.Consume<StreamStart>();
+            return parser.TryConsume<DocumentStart>(out _) ? Read(parser, []) : null;
+        }
+        catch (SyntaxErrorException error) when (error.End.Index == 0 || error.Message.Contains(" tab ", StringComparison.Ordinal))
+        {
+            // YamlDotNet gives these errors no position, or that of the value before the tab.
+            throw new YamlException(scanner.CurrentPosition, scanner.CurrentPosition, error.Message, error);
+        }
     }
 
     private static YamlNode Read(Parser parser, Dictionary<AnchorName, YamlNode> anchors)

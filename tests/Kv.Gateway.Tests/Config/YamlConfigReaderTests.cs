@@ -117,6 +117,14 @@ public sealed class YamlConfigReaderTests
     public void A_value_of_another_type_is_refused(string yaml, string text) =>
         Assert.Contains(text, Configured.Refused("--config-file=c.yml", "", new() { ["c.yml"] = yaml }).Text, StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("name: a\n\n\n\tx: 2\ny: 3\n")]
+    [InlineData("name: 'a'\nb: 'c'\n# comment\n\tx: 2\ny: 3\n")]
+    [InlineData("name: \"a\tb\"\r\n\r\nb:\r\n\tx: 2\r\ny: 3\r\n")]
+    [InlineData("name: a\nb:\n  c: '1'\n\tx: 2")]
+    public void A_tab_in_the_indentation_is_reported_with_its_line(string yaml) =>
+        Assert.Matches("c.yml, line 4: .* tab ", Configured.Refused("--config-file=c.yml", "", new() { ["c.yml"] = yaml }).Text);
+
     /// <summary>The keys and values of etcd 3.5's sample file, except those for TLS, <c>enable-pprof</c> and the v2 proxy.</summary>
     [Fact]
     public void A_file_made_from_etcd_s_sample_starts()
