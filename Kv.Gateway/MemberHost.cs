@@ -138,6 +138,10 @@ internal sealed class MemberHost : IAsyncDisposable
         {
             _log.SkippedLeadershipTransfer(self.ToString());
         }
+        else if (!HasMajorityWithoutSelf(node))
+        {
+            _log.NoMajorityAtStop(self);
+        }
         else
         {
             _log.TransferFailed(self, default, "etcdserver: unhealthy cluster");
@@ -191,5 +195,12 @@ internal sealed class MemberHost : IAsyncDisposable
         {
             await (await _building.ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
         }
+    }
+
+    private static bool HasMajorityWithoutSelf(KvNode node)
+    {
+        var voters = node.PublishedState.Current.ConfState.AllVoters;
+        var connected = voters.Count(voter => voter != node.Status.Self.Value && node.Peers.ConnectedSince(new NodeId(voter)) is not null);
+        return connected > voters.Length / 2;
     }
 }

@@ -132,6 +132,7 @@ internal sealed partial class RaftActor
     private void EndDoubt()
     {
         var isFirstStart = IncarnationRecord.IsFirstStart(_rollbackDetector.Doubt);
+        var isInitialMember = _rollbackDetector.Doubt == IncarnationRecord.FirstStart;
         if (!_rollbackDetector.TryEndDoubt(_core, out var isLossy))
         {
             return;
@@ -142,12 +143,21 @@ internal sealed partial class RaftActor
         {
             if (_rollbackDetector.Missing(_core) is { Count: > 0 } missing)
             {
-                _log.Warning(
+                _log.Info(
                     "the cluster starts without members that have not answered. If one of them has earlier data of this cluster, "
                         + "one side stops when they meet: {0}", Text(missing));
             }
 
             Skip(_firstElection.SkipAfterBootstrap());
+            return;
+        }
+
+        // An initial member gets here only if none of the members that have answered knows an earlier run of it.
+        var isKnownToBeNew = isInitialMember && _rollbackDetector.Missing(_core).Count == 0;
+        if (isKnownToBeNew || (isFirstStart && !isLossy))
+        {
+            _wasCatchingUpForVote = false;
+            _log.Info("the cluster has started before this member, which votes when it has caught up");
             return;
         }
 

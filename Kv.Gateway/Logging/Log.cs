@@ -207,6 +207,10 @@ public static partial class Log
     public static void TransferFailed(this ILogger log, NodeId leader, NodeId target, string error) => Write(log, LogLevel.Warning, 46,
         "leadership transfer failed", [("local-member-id", leader.ToString()), ("transferee-member-id", target.ToString()), ("error", error)]);
 
+    /// <summary>Logs that a stopping leader has no successor, as when the whole cluster is stopped.</summary>
+    public static void NoMajorityAtStop(this ILogger log, NodeId leader) => Write(log, LogLevel.Information, 48,
+        "leadership transfer failed", [("local-member-id", leader.ToString()), ("transferee-member-id", "0"), ("error", "etcdserver: unhealthy cluster")]);
+
     // 50-59: starting and stopping, continued.
 
     /// <summary>Logs a refused configuration; nothing was started.</summary>

@@ -11,6 +11,9 @@ public interface IPeerConnection
     /// <returns>False if the queue is full or the member is unreachable. The message is then dropped, together with all queued messages of its kind.</returns>
     bool TrySend(PeerMessage message);
 
+    /// <summary>Returns whether a queue was full since the last call. If not, messages were dropped only because the member was unreachable.</summary>
+    internal bool TakeOverflow() => true;
+
     /// <summary>Sends the queued messages.</summary>
     void Flush();
 

@@ -109,7 +109,7 @@ internal sealed class PeerActor : HandlerActor, IWithTimers
     private void LogDropped(PeerMessage message)
     {
         var now = MonotonicTime.Now(_setup.Shared.Clock);
-        if (now < _quietUntil || _setup.Member.Connected.ConnectedSince(_member) is null)
+        if (!_connection.TakeOverflow() || now < _quietUntil || _setup.Member.Connected.ConnectedSince(_member) is null)
         {
             return;
         }

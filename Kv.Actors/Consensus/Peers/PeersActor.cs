@@ -19,6 +19,8 @@ namespace Kv.Actors.Peers;
 /// </remarks>
 internal sealed partial class PeersActor : HandlerActor, IWithTimers
 {
+    private const string Inactive = "peer became inactive (message send to peer failed)";
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan QuietAfterLog = TimeSpan.FromSeconds(10);
 
@@ -32,6 +34,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     private readonly string _self;
     private readonly RefusedProcess _refused;
     private readonly MemberListFreshness _freshness;
+    private readonly AbsentMembers _absent = new();
     private MemberSet _members = MemberSet.Empty;
     private IActorRef _raft = ActorRefs.Nobody;
     private MonotonicTime _loggedRefusal;
@@ -156,6 +159,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         peer.Actor.Tell(PoisonPill.Instance);                  // after the queued messages, which may tell the member that it was removed
         _peers.Remove(id);
         _freshness.Forget(new NodeId(id));
+        _absent.Forget(new NodeId(id));
         _setup.Shared.Metrics.Peers.Known.With(_self, new NodeId(id).ToString()).Set(0);
         _setup.Shared.Metrics.Peers.Active.With(_self, new NodeId(id).ToString()).Set(0);
         _log.Info("removed remote peer", [("local-member-id", _self), ("removed-remote-peer-id", new NodeId(id))]);
@@ -255,6 +259,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         if (_setup.Member.Connected.Heard(message.From, Now))
         {
             _freshness.Forget(message.From);
+            _absent.Forget(message.From);
             _log.Info("peer became active", [("peer-id", message.From)]);
             _setup.Shared.Metrics.Peers.Active.With(_self, message.From.ToString()).Set(1);
             if (message is not PeerMessage.Removed)            // Bitnami's container takes this line as proof of membership
@@ -431,11 +436,20 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
             Context.Parent.Tell(new NodeSupervisorCommand.RunsElsewhere(instead.At));
         }
 
+        foreach (var member in _peers.Keys.Select(static id => new NodeId(id)))
+        {
+            if (_setup.Member.Connected.ConnectedSince(member) is null && _absent.IsOverdue(member, Now))
+            {
+                _log.Warning(Inactive, [("peer-id", member), ("error", "it has not been connected for a minute")]);
+            }
+        }
+
         _freshness.Check(FollowsLeader, Now);
         foreach (var silent in _setup.Member.Connected.Silent(Now, _setup.Limits.UnreachableAfter))
         {
             _freshness.Silent(silent);
-            Lost(silent, "no message was received from it for a while");
+            _log.Warning(Inactive, [("peer-id", silent), ("error", "no message was received from it for a while")]);
+            Lost(silent);
             _raft.Tell(new RaftCommand.Unreachable(silent.Value));
             if (_peers.TryGetValue(silent.Value, out var peer))
             {
@@ -449,14 +463,14 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     {
         if (_setup.Member.Connected.Disconnected(member))
         {
-            Lost(member, "its connections were closed");
+            _log.Info(Inactive, [("peer-id", member), ("error", "its connections were closed")]);
+            Lost(member);
             _raft.Tell(new RaftCommand.Ended(member.Value));
         }
     }
 
-    private void Lost(NodeId member, string reason)
+    private void Lost(NodeId member)
     {
-        _log.Warning("peer became inactive (message send to peer failed)", [("peer-id", member), ("error", reason)]);
         _setup.Shared.Metrics.Peers.Active.With(_self, member.ToString()).Set(0);
         _setup.Shared.Metrics.Peers.Disconnected.With(_self, member.ToString()).Add();
     }

@@ -67,6 +67,8 @@ internal sealed class PeerConnection : IPeerConnection, IPeerStreamObserver
         _bulk.CheckTimeouts();
     }
 
+    bool IPeerConnection.TakeOverflow() => _prompt.TakeOverflow() | _bulk.TakeOverflow();
+
     void IPeerStreamObserver.Opened(PeerStream stream) => _transport.Reached(Member.Id);
 
     void IPeerStreamObserver.Broken(PeerStream stream) => _transport.Lost(Member.Id);

@@ -40,6 +40,7 @@ internal sealed class PeerStream
     private bool _isDown;
     private bool _mayRetry;
     private bool _closing;
+    private bool _hasOverflowed;
 
     /// <summary>Creates the sender without opening a stream.</summary>
     /// <param name="connect">Opens a stream at one of the member's addresses.</param>
@@ -80,7 +81,20 @@ internal sealed class PeerStream
 
             // Raft repeats its other messages. A forwarded write shows that the leader was just heard, so the next attempt will probably succeed.
             var mayQueue = !_isDown || message is PeerMessage.Consensus { Message: RaftMessage.Propose };
-            return mayQueue && _queue.TryAdd(message);
+            var isQueued = mayQueue && _queue.TryAdd(message);
+            _hasOverflowed |= mayQueue && !isQueued;
+            return isQueued;
+        }
+    }
+
+    /// <inheritdoc cref="IPeerConnection.TakeOverflow"/>
+    public bool TakeOverflow()
+    {
+        lock (_gate)
+        {
+            var hasOverflowed = _hasOverflowed;
+            _hasOverflowed = false;
+            return hasOverflowed;
         }
     }
 
