@@ -70,7 +70,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [simulation, tests, chaos, zookeeper]
+        part: [simulation, tests, chaos, kubernetes, zookeeper]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -83,4 +83,5 @@ jobs:
           name: soak-${{ matrix.part }}
           path: |
             artifacts/soak
+            artifacts/kubernetes/*.log
             artifacts/zookeeper
