@@ -114,7 +114,8 @@ internal sealed partial class RaftActor
         }
 
         _core.Start();
-        _core.LeastTerm = _setup.Member.Status.Lineage.FirstTerm(_core.Log.LastTerm, _setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+        var now = _setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+        _core.LeastTerm = _setup.Member.Status.Lineage.FirstTerm(_core.Log.LastTerm, _setup.TakesOver, now);
         var self = Self;
         _setup.Member.Audience.OnFirst(() => self.Tell(RaftCommand.Followed.Instance, ActorRefs.NoSender));
         _setup.Store.Tell(new StoreCommand.Recovered(_committedBefore));

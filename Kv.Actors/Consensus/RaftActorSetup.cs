@@ -59,6 +59,9 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
     /// <summary>Whether this start removes every other member, if there is a log.</summary>
     public bool ForceNewCluster { get; init; }
 
+    /// <summary>Whether a new cluster takes over from a running etcd.</summary>
+    public bool TakesOver { get; init; }
+
     /// <summary>This member's peer URLs, for a forced start under a new id.</summary>
     public IReadOnlyList<string> PeerUrls { get; init; } = [];
 

@@ -179,6 +179,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             // The first pod of a StatefulSet has already asked all other pods.
             NeedsAllInitialMembers = (settings.ManagesMembers || setup.Identity.Lineage.WaitsForAllMembers) && settings.Size.StatefulSet is not { Length: > 0 },
             ForceNewCluster = settings.ForceNewCluster,
+            TakesOver = settings.TakesOver,
             PeerUrls = settings.AdvertisePeerUrls,
             Known = [.. setup.Identity.Members],
             IsCopy = setup.Host.IsCopy,

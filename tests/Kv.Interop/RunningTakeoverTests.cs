@@ -80,6 +80,9 @@ public sealed class RunningTakeoverTests : IDisposable
             var last = long.Parse((string)switched["header"]!["revision"]!, CultureInfo.InvariantCulture);
             Assert.Contains("corrupt", (string)(await PostAsync(Etcd, "kv/put", Json(("key", Base64("late")))))["message"]!, StringComparison.Ordinal);
 
+            // Both may have the same cluster id, and Patroni ignores a member whose term has fallen.
+            Assert.InRange(await TermAsync(ours.Url), await TermAsync(Etcd) + 1, long.MaxValue);
+
             // A watch can resume here from any revision of the old cluster, and gets the same events.
             var theirs = await EventsAsync(Etcd, compacted + 1, last);
             Assert.Equal(theirs, await EventsAsync(ours.Url, compacted + 1, last));
@@ -293,6 +296,12 @@ public sealed class RunningTakeoverTests : IDisposable
 
     private async Task<long> RevisionAsync(string url) =>
         long.Parse((string)(await PostAsync(url, "kv/range", Json(("key", Base64("first")))))["header"]!["revision"]!, CultureInfo.InvariantCulture);
+
+    private async Task<long> TermAsync(string url)
+    {
+        var status = await PostAsync(url, "maintenance/status", "{}");
+        return long.Parse((string)status["raftTerm"]!, CultureInfo.InvariantCulture);
+    }
 
     private async Task<string> GetAsync(string url, string key) =>
         Encoding.UTF8.GetString(Convert.FromBase64String((string)(await PostAsync(url, "kv/range", Json(("key", Base64(key)))))["kvs"]![0]!["value"]!));

@@ -17,15 +17,26 @@ internal static class ServerRestore
         }
     }
 
-    /// <summary>Deletes the member's data, and starts it from that snapshot.</summary>
-    public static async Task RestoreAsync(this KvServer server)
+    /// <summary>Starts the member from that snapshot.</summary>
+    /// <param name="losesData">Whether its data is deleted first, so that the restore cannot know the later counters.</param>
+    public static async Task RestoreAsync(this KvServer server, bool losesData = true)
     {
         await server.KillAsync();
-        Directory.Delete(server.DataDir, recursive: true);
-        string[] flags = [$"--data-dir={server.DataDir}", $"--name={server.Name}", $"--initial-advertise-peer-urls={server.PeerUrl}"];
-        var restored = await Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "recover", "--yes", $"--restore-from={SnapshotOf(server)}", .. flags]);
-        restored.Succeeded();
+        if (losesData)
+        {
+            Directory.Delete(server.DataDir, recursive: true);
+        }
+
+        await server.RecoverAsync($"--restore-from={SnapshotOf(server)}");
         await server.LaunchAsync();
+    }
+
+    /// <summary>Runs <c>recover</c> for the stopped member.</summary>
+    public static async Task RecoverAsync(this KvServer server, params string[] options)
+    {
+        string[] flags = [$"--data-dir={server.DataDir}", $"--name={server.Name}", $"--initial-advertise-peer-urls={server.PeerUrl}"];
+        var recovered = await Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "recover", "--yes", .. options, .. flags]);
+        recovered.Succeeded();
     }
 
     private static string SnapshotOf(KvServer server) => Path.Combine(server.Scratch, "saved.db");

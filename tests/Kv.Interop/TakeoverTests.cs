@@ -138,6 +138,8 @@ public sealed class TakeoverTests : IDisposable
         Assert.Equal(
             theirs.RootElement.GetProperty("header").GetProperty("revision").GetInt64(),
             ours.RootElement.GetProperty("header").GetProperty("revision").GetInt64());
+        var theirTerm = theirs.RootElement.GetProperty("header").GetProperty("raft_term").GetInt64();
+        Assert.InRange(ours.RootElement.GetProperty("header").GetProperty("raft_term").GetInt64(), theirTerm + 1, long.MaxValue);
         var left = await Ctl("lease", "timetolive", lease, "--keys");
         Assert.Contains("granted with TTL(3600s)", left, StringComparison.Ordinal);
         Assert.Contains("leased", left, StringComparison.Ordinal);

@@ -121,10 +121,12 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Computes a term for the first election that is higher than any term of earlier lineages; 0 if the terms simply continue.</summary>
     /// <remarks>Clients such as Patroni ignore a member whose term is below one that they have seen with the same cluster id.</remarks>
     /// <param name="lastTerm">The term of the last log entry: 1 after a restore, and etcd's own after a conversion.</param>
+    /// <param name="takesOver">Whether the cluster takes over from an etcd. With the default peer URL, both have the same cluster id.</param>
     /// <param name="now">Unix milliseconds.</param>
-    public ulong FirstTerm(ulong lastTerm, long now)
+    public ulong FirstTerm(ulong lastTerm, bool takesOver, long now)
     {
-        var mayHaveMissedTerms = (IsPendingRestore && lastTerm <= 1) || (IsPending && Origin == LineageOrigin.Forced);
+        var beginsWithCopy = lastTerm <= 1 && (IsPendingRestore || takesOver);
+        var mayHaveMissedTerms = beginsWithCopy || (IsPending && Origin == LineageOrigin.Forced);
         return mayHaveMissedTerms ? (ulong)Math.Max(FirstRevision, RevisionAbove(highest: 0, now)) : 0;
     }
 

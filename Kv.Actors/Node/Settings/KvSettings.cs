@@ -128,6 +128,9 @@ public sealed record KvSettings
     /// <summary>Whether this start removes every other member.</summary>
     public required bool ForceNewCluster { get; init; }
 
+    /// <summary>Whether a new cluster takes over from a running etcd.</summary>
+    internal bool TakesOver { get; init; }
+
     /// <summary>Whether the wait for the first election is shortened once other members are heard from.</summary>
     public required bool InitialElectionTickAdvance { get; init; }
 
@@ -343,6 +346,7 @@ public sealed record KvSettings
             StrictReconfigCheck = Switch(config, "kv.cluster.strict-reconfig-check"),
             MaxLearners = AtLeast(config, "kv.cluster.max-learners", 0),
             ForceNewCluster = Switch(config, "kv.cluster.force-new-cluster"),
+            TakesOver = config.GetStringList("kv.takeover.endpoints") is { Count: > 0 },
             InitialElectionTickAdvance = Switch(config, "kv.raft.initial-election-tick-advance"),
             Checkpoints = new CheckpointPolicy(
                 BytesOrAuto(config, "kv.raft.checkpoint-min-log-bytes", 1, memory.LogBytes),
