@@ -101,6 +101,11 @@ internal sealed class JwtTokens
 
     private sealed record Claims(AuthCaller User, DateTimeOffset Expires, ulong SignedIn)
     {
-        public AuthCaller? UserIn(Lineage? lineage) => lineage?.Ancestors.Contains(SignedIn) == true ? null : User;
+        /// <remarks>A restore on an empty volume does not know every lineage that it replaces.</remarks>
+        public AuthCaller? UserIn(Lineage? lineage)
+        {
+            var isOfOtherLineage = lineage is { Id: not 0, Ancestors: not [] } && SignedIn != 0 && SignedIn != lineage.Id;
+            return isOfOtherLineage ? null : User;
+        }
     }
 }

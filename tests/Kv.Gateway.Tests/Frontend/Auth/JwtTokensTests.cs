@@ -50,6 +50,7 @@ public sealed class JwtTokensTests : IDisposable
         var token = tokens.Sign(_alice, old.Id);
         Assert.Equal(_alice, tokens.Find(token, old));
         Assert.Null(tokens.Find(token, restored));
+        Assert.Null(tokens.Find(tokens.Sign(_alice, lineage: 3), restored));       // of an earlier restore, whose data is lost
         Assert.Equal(_alice, tokens.Find(tokens.Sign(_alice, restored.Id), restored));
     }
 
