@@ -94,9 +94,9 @@ internal sealed class AgentServices(StoreClient store)
             : new WritePlan(null, RefusalOfCheck(view, checkId));
     }
 
-    /// <summary>Keeps a TTL check alive while its report waits for the current state.</summary>
+    /// <summary>Keeps a TTL check alive while its report waits for the store.</summary>
     /// <param name="findLocal">Authenticates the caller in the local state; null if that fails.</param>
-    public Task RenewUntilAsync(Task reading, string checkId, Func<ValueTask<StoreView?>> findLocal) => store.RenewUntilAsync(reading, async () =>
+    public Task RenewUntilAsync(Task report, string checkId, Func<ValueTask<StoreView?>> findLocal) => store.RenewUntilAsync(report, async () =>
     {
         var view = checkId == CheckDefinition.Member ? null : await findLocal().ConfigureAwait(false);
         var check = view is null ? null : CatalogIn(view).FindWritableOwner(checkId)?.Find(checkId);

@@ -153,9 +153,14 @@ internal sealed class AgentServiceEndpoints(ConsulStore store, ILogger log) : IC
 
     private async Task<ConsulAnswer> ReportAsync(ConsulRequest request, string status, string output)
     {
-        var reading = store.FindStateAsync(request).AsTask();
-        await Agent.RenewUntilAsync(reading, request.Rest, () => store.TryLocalStateAsync(request)).ConfigureAwait(false);
-        var state = await reading.ConfigureAwait(false);
+        var report = StoreReportAsync(request, status, output);
+        await Agent.RenewUntilAsync(report, request.Rest, () => store.TryLocalStateAsync(request)).ConfigureAwait(false);
+        return await report.ConfigureAwait(false);
+    }
+
+    private async Task<ConsulAnswer> StoreReportAsync(ConsulRequest request, string status, string output)
+    {
+        var state = await store.FindStateAsync(request).ConfigureAwait(false);
         return await Agent.ReportAsync(store.CallerOf(request), state, request.Rest, status, output).AnswerAsync(ConsulAnswer.Empty).ConfigureAwait(false);
     }
 

@@ -8,13 +8,14 @@ namespace Kv.Gateway.Services;
 /// <summary>Runs the renewals of one stream at once, so that a lease that waits for the store does not make the others expire.</summary>
 /// <remarks>
 /// Responses keep the order of the requests, unless one has been ready for <see cref="OrderTimeout"/>: a client gives a lease up if it gets no response
-/// within the TTL.
+/// within the TTL. If all places are taken by such renewals, the stream goes on one request at a time, and parks those that would wait too.
 /// </remarks>
 /// <param name="renew">Renews a lease. An exception ends the stream after the earlier responses.</param>
+/// <param name="mustWait">Returns at once whether the renewal of a lease would wait for the store.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no handle, and renewals may outlive a failed stream.")]
 internal sealed class KeepAliveStream(
-    Func<long, ValueTask<LeaseKeepAliveResponse>> renew, IAsyncStreamWriter<LeaseKeepAliveResponse> responses, KeepAliveStream.ReadAhead readAhead,
-    TimeProvider clock)
+    Func<long, ValueTask<LeaseKeepAliveResponse>> renew, Func<long, ValueTask<bool>> mustWait, IAsyncStreamWriter<LeaseKeepAliveResponse> responses,
+    RenewalPlaces places, TimeProvider clock)
 {
     public static readonly TimeSpan OrderTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -22,6 +23,9 @@ internal sealed class KeepAliveStream(
     private readonly List<Task> _answers = [];
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ExceptionDispatchInfo? _failure;
+    private Task _lastParked = Task.CompletedTask;
+    private int _parked;
+    private bool _isStalled;
 
     /// <summary>Answers the requests until they end. No response is written after it has returned.</summary>
     /// <param name="reading">Ends the wait for a request. A failed renewal cancels it.</param>
@@ -31,35 +35,72 @@ internal sealed class KeepAliveStream(
         {
             while (_failure is null && await requests.MoveNext(reading.Token).ConfigureAwait(false))
             {
-                var isAhead = await WaitForRoomAsync().ConfigureAwait(false);
-                var previous = _answers.Count > 0 ? _answers[^1] : Task.CompletedTask;
-                _answers.Add(AnswerAsync(requests.Current.ID, previous, isAhead, reading));
+                await BeginAsync(requests.Current.ID, reading).ConfigureAwait(false);
             }
         }
         finally
         {
             // After a failure the client must reconnect at once, to renew its other leases. So only a write in progress is awaited.
-            await Task.WhenAny(Task.WhenAll(_answers), _failed.Task).ConfigureAwait(false);
+            await Task.WhenAny(Task.WhenAll([.. _answers, _lastParked]), _failed.Task).ConfigureAwait(false);
             await _writer.WaitAsync().ConfigureAwait(false);
             _writer.Release();
             _failure?.Throw();
         }
     }
 
-    /// <returns>Whether the next renewal runs beside others, and has taken a place of <see cref="ReadAhead"/>.</returns>
-    private async ValueTask<bool> WaitForRoomAsync()
+    private async ValueTask BeginAsync(long lease, CancellationTokenSource reading)
+    {
+        if (await TryTakePlaceAsync().ConfigureAwait(false))
+        {
+            var isAhead = _answers.Count > 0;
+            _answers.Add(AnswerAsync(lease, isAhead ? _answers[^1] : Task.CompletedTask, isAhead, reading));
+        }
+        else if (await mustWait(lease).ConfigureAwait(false) && places.Parked.TryTake(Volatile.Read(ref _parked)))
+        {
+            _lastParked = AnswerParkedAsync(lease, _lastParked, reading);
+        }
+        else
+        {
+            var answer = AnswerAsync(lease, Task.CompletedTask, isAhead: false, reading);
+            await Task.WhenAny(answer, _failed.Task).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Waits for a place, unless no renewal has ended for <see cref="OrderTimeout"/>. The first renewal needs none.</summary>
+    private async ValueTask<bool> TryTakePlaceAsync()
     {
         while (true)
         {
             _failure?.Throw();
             _answers.RemoveAll(static answer => answer.IsCompleted);
-            if (_answers.Count == 0 || readAhead.TryTake(_answers.Count))
+            if (_answers.Count == 0 || places.Running.TryTake(_answers.Count))
             {
-                return _answers.Count > 0;
+                _isStalled = false;
+                return true;
             }
 
-            await Task.WhenAny(_answers).ConfigureAwait(false);
+            if (_isStalled)
+            {
+                return false;
+            }
+
+            Task ended = Task.WhenAny(_answers);
+            await ended.WaitAsync(OrderTimeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _isStalled = !ended.IsCompleted;
         }
+    }
+
+    private async Task AnswerParkedAsync(long lease, Task previous, CancellationTokenSource reading)
+    {
+        Interlocked.Increment(ref _parked);
+        await previous.ConfigureAwait(false);
+        if (_failure is null)
+        {
+            await AnswerAsync(lease, previous, isAhead: false, reading).ConfigureAwait(false);
+        }
+
+        Interlocked.Decrement(ref _parked);
+        places.Parked.Release();
     }
 
     private async Task AnswerAsync(long lease, Task previous, bool isAhead, CancellationTokenSource reading)
@@ -81,7 +122,7 @@ internal sealed class KeepAliveStream(
         {
             if (isAhead)
             {
-                readAhead.Release();
+                places.Running.Release();
             }
         }
     }
@@ -112,25 +153,5 @@ internal sealed class KeepAliveStream(
         {
             _writer.Release();
         }
-    }
-
-    /// <summary>Limits the renewals that a member runs beyond the first of each stream. Thread-safe.</summary>
-    internal sealed class ReadAhead(int limit)
-    {
-        private int _free = limit;
-
-        /// <summary>Takes a place, if the stream leaves as many free as it has. So a client that does not read cannot take them all.</summary>
-        public bool TryTake(int running)
-        {
-            if (Interlocked.Decrement(ref _free) >= running)
-            {
-                return true;
-            }
-
-            Release();
-            return false;
-        }
-
-        public void Release() => Interlocked.Increment(ref _free);
     }
 }

@@ -16,8 +16,8 @@ namespace Kv.Gateway.Services;
 public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, LeaderLossMonitor leader, CancellationToken stopping)
     : Protos.Etcdserverpb.Lease.LeaseBase
 {
-    /// <summary>An eighth of the calls that a leader accepts, so that the streams of all its followers leave room for other calls.</summary>
-    private readonly KeepAliveStream.ReadAhead _readAhead = new(node.Settings.Peers.MaxCalls / 8);
+    /// <summary>A small part of the calls that a leader accepts: it has several followers, and they repeat a call that waits.</summary>
+    private readonly RenewalPlaces _places = new(node.Settings.Peers.MaxCalls / 40);
 
     /// <inheritdoc/>
     public override Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
@@ -47,7 +47,7 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
     {
         var leaderLost = leader.LostFor(context);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping, leaderLost);
-        var renewals = new KeepAliveStream(id => RenewAsync(id, context), responseStream, _readAhead, TimeProvider.System);
+        var renewals = new KeepAliveStream(id => RenewAsync(id, context), id => MustWaitAsync(id, context), responseStream, _places, TimeProvider.System);
         try
         {
             await renewals.RunAsync(requestStream, over).ConfigureAwait(false);
@@ -148,9 +148,20 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         }
     }
 
+    private ValueTask CheckRenewalAsync(long id, ServerCallContext context) =>
+        CheckKeysAsync(context, new LeaseId(id), static (access, leases, lease) => access.CanWriteAll(leases.KeysOf(lease)));
+
+    /// <summary>Asks the leader with a batch, which renews a lease only if that needs no wait. An expired lease waits for its revocation.</summary>
+    private async ValueTask<bool> MustWaitAsync(long id, ServerCallContext context)
+    {
+        await CheckRenewalAsync(id, context).ConfigureAwait(false);
+        var batch = await node.RenewLeasesAsync([new LeaseId(id)]).ConfigureAwait(false);
+        return batch.Ok && batch.Value is not { Deferred: [], Ended: [] };
+    }
+
     private async ValueTask<LeaseKeepAliveResponse> RenewAsync(long id, ServerCallContext context)
     {
-        await CheckKeysAsync(context, new LeaseId(id), static (access, leases, lease) => access.CanWriteAll(leases.KeysOf(lease))).ConfigureAwait(false);
+        await CheckRenewalAsync(id, context).ConfigureAwait(false);
         // The revision is read before the renewal, so it is never above the revision at renewal (docs/reference/semantics/lease.md §4).
         var header = node.Status.Header(node.PublishedState.Current.Kv.CurrentRevision);
         node.Metrics.ServedRequests.Add();

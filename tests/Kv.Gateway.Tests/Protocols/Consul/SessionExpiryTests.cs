@@ -90,11 +90,15 @@ public sealed class SessionExpiryTests : IAsyncLifetime
         await BusyStores.QueueAsync(_node.Node, BusyStores.AddRole());
 
         var lessor = _node.Node.Leases.Lessor;
+        await Eventually.HoldsAsync(() => lessor.Count == _node.Node.PublishedState.Current.Kv.Stats.Leases);
         var lease = lessor.InOrderOfExpiry()[0];
-        var report = PutAsync("agent/check/pass/job");
-        _clock.Advance(_life * 0.9);
-        await Eventually.HoldsAsync(() => lessor.TryRemaining(lease, out var remaining, out _) && remaining > _life * 0.9);
-        _clock.Advance(_life * 0.9);
+        var report = PutAsync("agent/check/warn/job");
+        for (var i = 0; i < 2; i++)
+        {
+            _clock.Advance(_life * 0.9);
+            await Eventually.HoldsAsync(() => lessor.TryRemaining(lease, out var remaining, out var ttl) && remaining.TotalSeconds > ttl - 1);
+        }
+
         busy.End();
 
         Assert.Empty(await report);

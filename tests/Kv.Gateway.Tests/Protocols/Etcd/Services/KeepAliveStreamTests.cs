@@ -15,6 +15,7 @@ public sealed class KeepAliveStreamTests
     private readonly Client _client = new();
     private readonly List<long> _begun = [];
     private Task _others = Task.CompletedTask;
+    private long _lastWaiting = 1;
 
     [Theory]
     [InlineData(100, 3)]
@@ -42,6 +43,19 @@ public sealed class KeepAliveStreamTests
     }
 
     [Fact]
+    public async Task A_renewal_passes_more_waiting_ones_than_there_are_places()
+    {
+        _lastWaiting = 2;
+        var running = RunAsync(limit: 0);
+        _clock.Advance(KeepAliveStream.OrderTimeout);
+        Assert.Equal("3", await _client.ReadAsync(1));
+        _client.HalfClosed.SetResult(false);
+        _first.SetResult();
+        await running;
+        Assert.Matches("1 2|2 1", await _client.ReadAsync(2));
+    }
+
+    [Fact]
     public async Task A_failed_renewal_ends_the_stream_while_others_wait_and_the_client_sends_nothing()
     {
         _others = new TaskCompletionSource().Task;
@@ -54,14 +68,14 @@ public sealed class KeepAliveStreamTests
     private async Task RunAsync(int limit)
     {
         using var reading = new CancellationTokenSource();
-        var stream = new KeepAliveStream(RenewAsync, _client, new KeepAliveStream.ReadAhead(limit), _clock);
+        var stream = new KeepAliveStream(RenewAsync, lease => new(lease <= _lastWaiting), _client, new RenewalPlaces(limit), _clock);
         await stream.RunAsync(_client, reading).WaitAsync(ServiceHost.Patience);
     }
 
     private async ValueTask<LeaseKeepAliveResponse> RenewAsync(long lease)
     {
         _begun.Add(lease);
-        await (lease == 1 ? _first.Task : _others);
+        await (lease <= _lastWaiting ? _first.Task : _others);
         return new LeaseKeepAliveResponse { ID = lease };
     }
 
