@@ -1,50 +1,41 @@
-using Kv.Actors.Model;
-
 namespace Kv.Actors.Replication;
 
 /// <content>Sends the commit index to the followers if no further append carries it within two milliseconds.</content>
 internal sealed partial class RaftActor
 {
-    /// <summary>A client that writes in a loop sends its next request within this time. The timer adds up to a millisecond.</summary>
-    private static readonly TimeSpan _idleAfter = TimeSpan.FromMicroseconds(750);
+    private const string IdleTimer = "idle";
 
-    private ulong _withheldCommit;
-    private MonotonicTime _withheldSince;
-    private bool _isIdleCheckQueued;
+    /// <summary>A client that writes in a loop sends its next request within this time. The scheduler adds up to a millisecond.</summary>
+    private static readonly TimeSpan _idleAfter = TimeSpan.FromMilliseconds(1);
 
-    private void NoteWithheldCommit()
+    private bool _isIdleTimerRunning;
+
+    private void UpdateIdleTimer()
     {
-        if (!_core.WithholdsCommit())
+        var isNeeded = _core.WithholdsCommit();
+        if (isNeeded == _isIdleTimerRunning)
         {
             return;
         }
 
-        if (_withheldCommit != _core.Log.Committed)
+        _isIdleTimerRunning = isNeeded;
+        if (isNeeded)
         {
-            _withheldCommit = _core.Log.Committed;
-            _withheldSince = MonotonicTime.Now(_setup.Shared.Clock);
+            Timers.StartSingleTimer(IdleTimer, RaftCommand.CheckIdle.Instance, _idleAfter);
         }
-
-        if (!_isIdleCheckQueued)
+        else
         {
-            _isIdleCheckQueued = true;
-            Timers.StartSingleTimer("idle", RaftCommand.CheckIdle.Instance, _timerResolution);
+            Timers.Cancel(IdleTimer);
         }
     }
 
     private void AnnounceCommitIfIdle()
     {
-        _isIdleCheckQueued = false;
-        if (!_core.WithholdsCommit())
-        {
-            return;
-        }
-
-        if (MonotonicTime.Now(_setup.Shared.Clock).Since(_withheldSince) >= _idleAfter)
+        _isIdleTimerRunning = false;
+        if (_core.WithholdsCommit())
         {
             _core.AnnounceCommit();
+            Drain(urgent: true);
         }
-
-        Drain(urgent: true);
     }
 }

@@ -28,7 +28,7 @@ internal sealed partial class RaftActor
     /// </param>
     private void Drain(bool urgent = false)
     {
-        NoteWithheldCommit();
+        UpdateIdleTimer();
         if (!WaitsForGroup() && !_writing)
         {
             TakeBatch();
