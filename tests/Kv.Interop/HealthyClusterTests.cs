@@ -15,9 +15,11 @@ public sealed class HealthyClusterTests
     [Fact]
     public async Task A_first_start_with_a_late_member_a_rolling_restart_and_a_stop_log_no_warning()
     {
-        // With these intervals, a slow machine causes no warning about late heartbeats.
-        await using var cluster = new ProcessCluster(3, configure: static member => member.UseFlags("--heartbeat-interval=500", "--election-timeout=2500"));
+        // With these times, a slow machine causes no warning about its slowness.
+        await using var cluster = new ProcessCluster(3, configure: static member => member.UseFlags(
+            "--heartbeat-interval=500", "--election-timeout=2500", "--experimental-warning-apply-duration=1m", "--experimental-wait-cluster-ready-timeout=1m"));
         await Task.WhenAll(cluster[0].LaunchAsync(), cluster[1].LaunchAsync());
+        await cluster[0].LogHasAsync("prober detected unhealthy status");
         await cluster[2].LaunchAsync();
         foreach (var member in cluster)
         {
@@ -31,7 +33,8 @@ public sealed class HealthyClusterTests
         }
 
         var lines = cluster.SelectMany(static member => member.Log.Split('\n'));
-        Assert.All(lines, static line => Assert.DoesNotMatch("\"level\":\"(warn|error)\"|had lost", line));
+        string[] signs = ["\"level\":\"warn\"", "\"level\":\"error\"", "had lost"];
+        Assert.All(lines, line => Assert.False(signs.Any(line.Contains), line));
     }
 
     [Fact]

@@ -34,7 +34,6 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     private readonly string _self;
     private readonly RefusedProcess _refused;
     private readonly MemberListFreshness _freshness;
-    private readonly AbsentMembers _absent = new();
     private MemberSet _members = MemberSet.Empty;
     private IActorRef _raft = ActorRefs.Nobody;
     private MonotonicTime _loggedRefusal;
@@ -159,7 +158,6 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         peer.Actor.Tell(PoisonPill.Instance);                  // after the queued messages, which may tell the member that it was removed
         _peers.Remove(id);
         _freshness.Forget(new NodeId(id));
-        _absent.Forget(new NodeId(id));
         _setup.Shared.Metrics.Peers.Known.With(_self, new NodeId(id).ToString()).Set(0);
         _setup.Shared.Metrics.Peers.Active.With(_self, new NodeId(id).ToString()).Set(0);
         _log.Info("removed remote peer", [("local-member-id", _self), ("removed-remote-peer-id", new NodeId(id))]);
@@ -259,7 +257,6 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         if (_setup.Member.Connected.Heard(message.From, Now))
         {
             _freshness.Forget(message.From);
-            _absent.Forget(message.From);
             _log.Info("peer became active", [("peer-id", message.From)]);
             _setup.Shared.Metrics.Peers.Active.With(_self, message.From.ToString()).Set(1);
             if (message is not PeerMessage.Removed)            // Bitnami's container takes this line as proof of membership
@@ -434,14 +431,6 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         if (_refused.Instead(_peers.Count, Now) is { } instead)
         {
             Context.Parent.Tell(new NodeSupervisorCommand.RunsElsewhere(instead.At));
-        }
-
-        foreach (var member in _peers.Keys.Select(static id => new NodeId(id)))
-        {
-            if (_setup.Member.Connected.ConnectedSince(member) is null && _absent.IsOverdue(member, Now))
-            {
-                _log.Warning(Inactive, [("peer-id", member), ("error", "it has not been connected for a minute")]);
-            }
         }
 
         _freshness.Check(FollowsLeader, Now);

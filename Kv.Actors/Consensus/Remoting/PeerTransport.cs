@@ -248,12 +248,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         var (member, urls) = (connection.Member.Id, string.Join(',', connection.Member.PeerUrls));
         if (member.Value != 0 && _unreachable.Failed(member, MonotonicTime.Now(_clock)))
         {
-            _log.Warning(
-                "prober detected unhealthy status",
-                [
-                    ("round-tripper-name", "ROUND_TRIPPER_RAFT_MESSAGE"), ("remote-peer-id", member),
-                    ("remote-peer-urls", urls), ("rtt", "0s"), ("error", reason.Message),
-                ]);
+            LogUnreachable(member, urls, reason);
         }
 
         // Bitnami's container waits for this error field. Logged once, until the member is reached again.
@@ -276,6 +271,25 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
     }
 
     internal void Closed(PeerConnection connection) => _connections.TryRemove(connection, out _);
+
+    /// <summary>Warns, unless the cluster has a leader and the member may be in a rolling restart.</summary>
+    private void LogUnreachable(NodeId member, string urls, Exception reason)
+    {
+        const string Message = "prober detected unhealthy status";
+        (string, object?)[] fields =
+        [
+            ("round-tripper-name", "ROUND_TRIPPER_RAFT_MESSAGE"), ("remote-peer-id", member),
+            ("remote-peer-urls", urls), ("rtt", "0s"), ("error", reason.Message),
+        ];
+        if (Status?.Raft.Leader > 0 && _unreachable.MayBeRestarting(member, MonotonicTime.Now(_clock)))
+        {
+            _log.Info(Message, fields);
+        }
+        else
+        {
+            _log.Warning(Message, fields);
+        }
+    }
 
     private ICanTell Endpoint => Volatile.Read(ref _endpoint);
 

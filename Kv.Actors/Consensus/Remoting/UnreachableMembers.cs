@@ -18,8 +18,10 @@ internal sealed class UnreachableMembers
     /// <summary>Time between two log lines about a member.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
+    private static readonly TimeSpan _restartTime = TimeSpan.FromMinutes(1);
+
     private readonly Lock _gate = new();
-    private readonly Dictionary<ulong, MonotonicTime> _next = [];
+    private readonly Dictionary<ulong, (MonotonicTime Since, MonotonicTime NextLog)> _absences = [];
 
     /// <summary>Records a failed attempt.</summary>
     /// <returns>Whether to log it.</returns>
@@ -27,19 +29,28 @@ internal sealed class UnreachableMembers
     {
         lock (_gate)
         {
-            if (!_next.TryGetValue(member.Value, out var next))
+            if (!_absences.TryGetValue(member.Value, out var absence))
             {
-                _next[member.Value] = now.Plus(Patience);
+                _absences[member.Value] = (now, now.Plus(Patience));
                 return false;
             }
 
-            if (now < next)
+            if (now < absence.NextLog)
             {
                 return false;
             }
 
-            _next[member.Value] = now.Plus(Interval);
+            _absences[member.Value] = (absence.Since, now.Plus(Interval));
             return true;
+        }
+    }
+
+    /// <summary>Whether a member has been unreachable for no longer than a restart may take.</summary>
+    public bool MayBeRestarting(NodeId member, MonotonicTime now)
+    {
+        lock (_gate)
+        {
+            return !_absences.TryGetValue(member.Value, out var absence) || now.Since(absence.Since) < _restartTime;
         }
     }
 
@@ -48,7 +59,7 @@ internal sealed class UnreachableMembers
     {
         lock (_gate)
         {
-            _next.Remove(member.Value);
+            _absences.Remove(member.Value);
         }
     }
 }

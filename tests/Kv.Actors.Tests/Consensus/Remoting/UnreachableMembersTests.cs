@@ -14,6 +14,8 @@ public class UnreachableMembersTests
     {
         var logged = Enumerable.Range(0, 70).Where(second => _members.Failed(_b, At(second)));
         Assert.Equal([5, 35, 65], logged);
+        Assert.True(_members.MayBeRestarting(_b, At(35)));
+        Assert.False(_members.MayBeRestarting(_b, At(65)));
     }
 
     [Fact]
