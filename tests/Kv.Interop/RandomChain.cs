@@ -11,6 +11,7 @@ internal sealed class RandomChain
 
     private readonly Random _random;
     private readonly List<string> _choices = [];
+    private readonly int _trustedDepth;
     private int _depth;
 
     public RandomChain(int seed)
@@ -18,13 +19,14 @@ internal sealed class RandomChain
         _random = new Random(seed);
         Seed = seed;
         var keys = Enumerable.Range(0, _random.Next(2, 6)).Select(static _ => ECDsa.Create(ECCurve.NamedCurves.nistP256)).ToList();
+        _trustedDepth = Rarely("another than the root is trusted", oneIn: 10) ? _random.Next(1, keys.Count) : 0;
         List<string> certificates = [];
         for (_depth = 0; _depth < keys.Count; _depth++)
         {
             certificates.Add(Issue(keys));
         }
 
-        Trusted = certificates[Rarely("another than the root is trusted") ? _random.Next(1, certificates.Count) : 0];
+        Trusted = certificates[_trustedDepth];
         var others = certificates[..^1].Where(_ => !Rarely("a CA is not sent")).ToArray();
         _random.Shuffle(others);
         Sent = string.Join('\n', [certificates[^1], .. others, keys[^1].ExportPkcs8PrivateKeyPem()]);
@@ -49,8 +51,10 @@ internal sealed class RandomChain
             request.CertificateExtensions.Add(extension);
         }
 
+        // A wrong signature that the chain does not need can fail OpenSSL's handshake before the verifier runs: docs/reference/etcd.md.
+        var isForged = _depth > _trustedDepth && Rarely("signed with the leaf's key");
         var issuer = Math.Max(0, _depth - 1);
-        var signer = X509SignatureGenerator.CreateForECDsa(Rarely("signed with the leaf's key") ? keys[^1] : keys[issuer]);
+        var signer = X509SignatureGenerator.CreateForECDsa(isForged ? keys[^1] : keys[issuer]);
         var start = TimeProvider.System.GetUtcNow().AddDays(Rarely("not valid now") ? Pick(-5, 5) : -1);
         using var certificate = request.Create(NameAt(issuer), signer, start, start.AddDays(2), [1, (byte)_depth]);
         return certificate.ExportCertificatePem();
