@@ -32,9 +32,9 @@ internal static class PlantedPipelineFaults
         new("a follower confirms a read with the leader among five voters", "a member that believes to lead answers its followers' reads at once",
             Plan(5, static world => world.Rewrite = AnswersReadsAtOnce, FaultKinds.Network | FaultKinds.Time), 379) { Rule = ReadChecker.Rule },
         new("the only voter ignores its learners", "clients' reads at a leader with learners and no other voter use its own state",
-            ReadsOwnState(HasLearner), 2) { Rule = ReadChecker.Rule },
+            ReadsOwnState(HasLearner), 5) { Rule = ReadChecker.Rule },
         new("the only voter reads before it has applied a removal", "clients' reads at a leader whose store still has another voter use its own state",
-            ReadsOwnState(static members => members.Count > 1 && !HasLearner(members)), 12) { Rule = ReadChecker.Rule },
+            ReadsOwnState(static members => members.Count > 1 && !HasLearner(members)), 15) { Rule = ReadChecker.Rule },
         new("a checkpoint is ahead of the log", "a journal that does not wait for entries that are committed already",
             Plan(3, static world => world.PlantedHocon = $"kv.persistence.journal.class = \"{typeof(SkipsWaitForCommitted).FullName}, Kv.Simulation\""), 9)
         { Rule = MajorityChecker.CheckpointRule },

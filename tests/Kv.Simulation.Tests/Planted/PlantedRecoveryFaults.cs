@@ -14,7 +14,7 @@ internal static class PlantedRecoveryFaults
     public static IReadOnlyList<PlantedFault> All { get; } =
     [
         new("a stale member stops a restored cluster", HiddenLineage,
-            Plan(static world => world.Rewrite = HidesLineage, Episode.Grow, Episode.LoseVolume, Episode.RestoreBackup), 11)
+            Plan(static world => world.Rewrite = HidesLineage, Episode.Grow, Episode.LoseVolume, Episode.RestoreBackup), 15)
         {
             Rule = RecoveryRun.StopRule,
         },

@@ -15,7 +15,7 @@ internal static class PlantedZooKeeperFaults
         new("ZooKeeper's setWatches ignores missed changes", "requests whose zxid is raised to the maximum",
             With(static zoo => zoo.ToMember = WithoutMissedChanges), 2) { Rule = ZooRules.Reconnects },
         new("ZooKeeper's sync is answered locally", "requests whose sync is replaced by a read of the root",
-            With(static zoo => zoo.ToMember = WithoutSync, FaultKinds.Lag), 14) { Rule = ZooRules.Reads },
+            With(static zoo => zoo.ToMember = WithoutSync, FaultKinds.Lag), 18) { Rule = ZooRules.Reads },
     ];
 
     private static SimPlan With(Action<ZooScenario> plant, FaultKinds faults = FaultKinds.Network) => SimPlan.ZooKeeper with
