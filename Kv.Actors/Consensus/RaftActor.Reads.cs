@@ -30,7 +30,7 @@ internal sealed partial class RaftActor
     {
         // The lessor learns of a change of leadership through the store, so it is current only if the store has applied an entry of this term.
         var isLessorCurrent = _core.Role == Role.Leader && _applied.Term == _core.Term;
-        var indexes = ask.Leases.Select(lease => isLessorCurrent ? _leaseChanges.IndexToAwait(_core.Log, ask.Confirmed, [lease]) : ask.Confirmed);
+        var indexes = ask.Leases.Select(lease => isLessorCurrent ? _leaseChanges.IndexToAwait(_core.Log, ask.Confirmed, lease) : ask.Confirmed);
         ask.Answer.TrySetResult([.. indexes]);
     }
 

@@ -15,8 +15,8 @@ internal sealed class UnappliedLeaseChanges
     private ulong _scanned;
     private ulong _pruneAt;
 
-    /// <summary>Returns the index that the store must apply before it knows the state of some leases as of a read index.</summary>
-    public ulong IndexToAwait(RaftLog log, ulong readIndex, ReadOnlySpan<LeaseId> leases)
+    /// <summary>Returns the index that the store must apply before it knows the state of a lease as of a read index.</summary>
+    public ulong IndexToAwait(RaftLog log, ulong readIndex, LeaseId lease)
     {
         Prune(log.Applied);
         _scanned = Math.Max(_scanned, log.Applied);
@@ -26,12 +26,7 @@ internal sealed class UnappliedLeaseChanges
         }
 
         _lastChanges.Remove(LeaseId.None);                     // a client may try to revoke it, but no lease has this id
-        var last = _lastChangeOfAny;
-        foreach (var lease in leases)
-        {
-            last = Math.Max(last, _lastChanges.GetValueOrDefault(lease));
-        }
-
+        var last = Math.Max(_lastChangeOfAny, _lastChanges.GetValueOrDefault(lease));
         return Math.Min(last, readIndex);
     }
 

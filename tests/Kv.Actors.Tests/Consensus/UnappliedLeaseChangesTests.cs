@@ -38,7 +38,7 @@ public sealed class UnappliedLeaseChangesTests
             if (random.NextBool(0.3))
             {
                 var renewed = random.NextInt(1, Leases);
-                var awaited = _changes.IndexToAwait(_log, _log.LastIndex, [new LeaseId(renewed)]);
+                var awaited = _changes.IndexToAwait(_log, _log.LastIndex, new LeaseId(renewed));
                 Assert.Equal(Math.Max(_log.Applied, lastChanges[renewed]), Math.Max(_log.Applied, awaited));
             }
         }
@@ -49,17 +49,18 @@ public sealed class UnappliedLeaseChangesTests
     {
         Array.ForEach([Revoke(1), Revoke(2), Put("k", "v"), Revoke(3)], Append);
 
-        Assert.Equal(2UL, _changes.IndexToAwait(_log, readIndex: 4, [new LeaseId(2), new LeaseId(1), new LeaseId(9)]));
-        Assert.Equal(3UL, _changes.IndexToAwait(_log, readIndex: 3, [new LeaseId(3)]));
+        LeaseId[] batch = [new(2), new(1), new(9)];
+        Assert.Equal(2UL, batch.Max(lease => _changes.IndexToAwait(_log, readIndex: 4, lease)));
+        Assert.Equal(3UL, _changes.IndexToAwait(_log, readIndex: 3, new LeaseId(3)));
     }
 
     [Fact]
     public void Every_renewal_waits_for_a_step_of_a_takeover_and_for_an_unknown_module()
     {
         Append(new InternalRaftRequest { Takeover = new TakeoverStep() });
-        Assert.Equal(1UL, _changes.IndexToAwait(_log, readIndex: 1, [new LeaseId(1)]));
+        Assert.Equal(1UL, _changes.IndexToAwait(_log, readIndex: 1, new LeaseId(1)));
         Append(new InternalRaftRequest { Module = new ModuleCommand { Module = 99 } });
-        Assert.Equal(2UL, _changes.IndexToAwait(_log, readIndex: 2, [new LeaseId(1)]));
+        Assert.Equal(2UL, _changes.IndexToAwait(_log, readIndex: 2, new LeaseId(1)));
     }
 
     private static (InternalRaftRequest Request, bool ChangesLease) AnyRequest(Prng random, long lease) => random.NextInt(15) switch
