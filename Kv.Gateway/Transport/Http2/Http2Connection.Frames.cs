@@ -183,12 +183,13 @@ internal sealed partial class Http2Connection
         Expect(head.Stream % 2 == 1, Http2Error.Protocol);
         var isPadded = (head.Flags & FrameFlags.Padded) != 0;
         var hasPriority = (head.Flags & FrameFlags.Priority) != 0;
-        var before = (isPadded ? 1 : 0) + (hasPriority ? PriorityBytes : 0);
+        var priorityAt = isPadded ? 1 : 0;
+        var before = hasPriority ? priorityAt + PriorityBytes : priorityAt;
         Expect(payload.Length >= before, Http2Error.FrameSize);
         var behind = isPadded ? payload[0] : 0;
         Expect(before + behind <= payload.Length, Http2Error.Protocol);
         _block.Begin(head.Stream, endsStream: (head.Flags & FrameFlags.EndStream) != 0, isRequest: head.Stream > _lastStream);
-        _block.DependsOnItself = hasPriority && DependencyIn(payload[(before - PriorityBytes)..]) == head.Stream;
+        _block.DependsOnItself = hasPriority && DependencyIn(payload[priorityAt..]) == head.Stream;
         ProcessBlock(head, payload[before..^behind]);
     }
 
