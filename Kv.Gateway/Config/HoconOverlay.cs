@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Kv.Actors.Settings;
 
 namespace Kv.Gateway.Config;
 
@@ -20,10 +21,10 @@ public static class HoconOverlay
 
     /// <summary>Writes keys whose values are lists of texts.</summary>
     public static string Lists(params (string Key, IEnumerable<string> Texts)[] lists) =>
-        string.Concat(lists.Select(static list => $"{list.Key} = [{string.Join(", ", list.Texts.Select(Quote))}]\n"));
+        string.Concat(lists.Select(static list => $"{list.Key} = [{string.Join(", ", list.Texts.Select(HoconText.Quote))}]\n"));
 
     /// <summary>Writes a key whose value is a text.</summary>
-    public static string Text(string key, string text) => $"{key} = {Quote(text)}\n";
+    public static string Text(string key, string text) => $"{key} = {HoconText.Quote(text)}\n";
 
     /// <summary>Formats a flag's value for HOCON.</summary>
     public static string Value(EtcdFlag flag, string text) => flag.Kind switch
@@ -34,27 +35,7 @@ public static class HoconOverlay
         FlagKind.Duration => GoDuration.TryParse(text, out var span)
             ? span.TotalMilliseconds.ToString("0.####", CultureInfo.InvariantCulture) + "ms"
             : throw new ArgumentException($"not a duration: {text}", nameof(text)),
-        FlagKind.Urls or FlagKind.List => "[" + string.Join(", ", FlagText.List(text).Select(Quote)) + "]",
-        _ => Quote(text),
+        FlagKind.Urls or FlagKind.List => "[" + string.Join(", ", FlagText.List(text).Select(HoconText.Quote)) + "]",
+        _ => HoconText.Quote(text),
     };
-
-    private static string Quote(string text)
-    {
-        var quoted = new StringBuilder("\"");
-        foreach (var c in text)
-        {
-            quoted.Append(c switch
-            {
-                '"' => "\\\"",
-                '\\' => "\\\\",
-                '\n' => "\\n",
-                '\r' => "\\r",
-                '\t' => "\\t",
-                < ' ' => $"\\u{(int)c:x4}",
-                _ => c.ToString(),
-            });
-        }
-
-        return quoted.Append('"').ToString();
-    }
 }

@@ -75,7 +75,7 @@ public static class KvHostingExtensions
 
         if (journalOptions is not null && snapshotOptions is not null)
         {
-            Add(builder, $"{snapshotOptions.PluginId}.journal = \"{journalOptions.PluginId}\"");
+            Add(builder, $"{snapshotOptions.PluginId}.journal = {PluginHocon.Quote(journalOptions.PluginId)}");
         }
 
         PluginHocon.CheckAtStart(builder);
@@ -132,7 +132,7 @@ public static class KvHostingExtensions
         Add(builder, $$"""akka.discovery { method = kv, kv { class = "{{typeof(KvServiceDiscovery).AssemblyQualifiedName}}", {{Hocon(endpoints)}} } }""")
             .AddStartup(static (system, _) => { global::Akka.Discovery.Discovery.Get(system).LoadServiceDiscovery("kv"); });
 
-    private static string Hocon(IEnumerable<string> endpoints) => $"endpoints = [{string.Join(", ", endpoints.Select(static endpoint => $"\"{endpoint}\""))}]";
+    private static string Hocon(IEnumerable<string> endpoints) => $"endpoints = [{string.Join(", ", endpoints.Select(PluginHocon.Quote))}]";
 
     private static AkkaConfigurationBuilder Add(AkkaConfigurationBuilder builder, string hocon)
     {

@@ -81,6 +81,7 @@ internal static class PluginHocon
         : value != value.Trim() ? throw new ArgumentException($"The {name} starts or ends with white space, which Akka's configuration would drop.")
         : $"{name} = {Quote(value)}\n";
 
-    private static string Quote(string text) =>
+    /// <summary>Returns a text as a quoted string.</summary>
+    public static string Quote(string text) =>
         $"\"{string.Concat(text.Select(static c => c is '"' or '\\' or < ' ' ? $"\\u{(int)c:X4}" : $"{c}"))}\"";
 }

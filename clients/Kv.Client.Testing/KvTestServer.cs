@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Akka.Hosting;
+using Kv.Actors.Settings;
 using Kv.Hosting;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -31,7 +32,7 @@ public sealed class KvTestServer : IAsyncDisposable
         var builder = Host.CreateApplicationBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
         builder.Services.AddAkka("kv-test", akka => akka.WithKvNode($$"""
-            kv.data-dir = "{{data.FullName}}"
+            kv.data-dir = {{HoconText.Quote(data.FullName)}}
             kv.client { listen-urls = ["{{client}}"], advertise-urls = ["{{client}}"] }
             kv.peer { listen-urls = ["{{peer}}"], advertise-urls = ["{{peer}}"] }
             kv.persistence.journal.first-segment-bytes = 64 KiB

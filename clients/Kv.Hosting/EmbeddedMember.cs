@@ -62,8 +62,8 @@ internal sealed class EmbeddedMember
     /// <summary>The configuration that the actor system needs: the member's settings, and a longer timeout for an orderly stop.</summary>
     public Config Config => ConfigurationFactory.ParseString($$"""
         akka.coordinated-shutdown.phases {
-          service-unbind.timeout = {{(2 * _options.RequestTimeout).TotalSeconds}}s
-          service-stop.timeout = {{(2 * _options.RequestTimeout).TotalSeconds}}s
+          service-unbind.timeout = {{(long)(2 * _options.RequestTimeout).TotalMilliseconds}}ms
+          service-stop.timeout = {{(long)(2 * _options.RequestTimeout).TotalMilliseconds}}ms
         }
         """).WithFallback(KvNode.ConfigFor(_options.HoconOverlay, _options.HoconText));
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Hosting;
+using Kv.Actors.Settings;
 using Kv.Hosting;
 
 namespace Kv.Shop.Example;
@@ -25,7 +26,7 @@ internal static class ShopMember
                 kv.akka.cluster = on
                 kv.akka.down-after = 3s          # a paused member loses its carts sooner than by default
                 kv.name = member{{number}}
-                kv.data-dir = "{{folder}}/{{number}}"
+                kv.data-dir = {{HoconText.Quote($"{folder}/{number}")}}
                 kv.client { listen-urls = ["http://127.0.0.1:{{port + 10 + number}}"], advertise-urls = ["http://127.0.0.1:{{port + 10 + number}}"] }
                 kv.peer { listen-urls = ["http://127.0.0.1:{{port + 20 + number}}"], advertise-urls = ["http://127.0.0.1:{{port + 20 + number}}"] }
                 kv.cluster.initial-members = ["member1=http://127.0.0.1:{{port + 21}}",

@@ -8,6 +8,7 @@ using Akka.Cluster.Tools.PublishSubscribe;
 using Akka.Cluster.Tools.Singleton;
 using Akka.DistributedData;
 using Akka.Hosting;
+using Kv.Actors.Settings;
 using Kv.Hosting;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -30,7 +31,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         var hocon = Path.Combine(Directory.CreateTempSubdirectory("kv-akka-").FullName, "akka.conf");
         await File.WriteAllTextAsync(hocon, $"""
             kv.extensions = ["{typeof(ClusterProbe).FullName}, {typeof(ClusterProbe).Assembly.GetName().Name}"]
-            kv.extension-dir = "{AppContext.BaseDirectory}"
+            kv.extension-dir = {HoconText.Quote(AppContext.BaseDirectory)}
             akka.cluster.roles = [{ClusterProbe.Role}]
             """);
         await using var servers = await ProcessCluster.StartAsync(3, "--akka-cluster", "--hocon", hocon);

@@ -1,3 +1,4 @@
+using Kv.Actors.Settings;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
@@ -16,7 +17,7 @@ public sealed class HarmTests
         var typeNames = classes.Select(static name => $"\"{typeof(HarmTests).Namespace}.{name}, {typeof(HarmTests).Assembly.GetName().Name}\"");
         await File.WriteAllTextAsync(hocon, $"""
             kv.extensions = [{string.Join(", ", typeNames)}]
-            kv.extension-dir = "{AppContext.BaseDirectory}"
+            kv.extension-dir = {HoconText.Quote(AppContext.BaseDirectory)}
             """);
         // 512 MiB, in hexadecimal. The hoarder would use that up in twenty seconds.
         await using var server = await KvServer.StartUnderAsync(["env", "DOTNET_GCHeapHardLimit=20000000"], "--hocon", hocon);
@@ -48,7 +49,7 @@ public sealed class HarmTests
         var hocon = Path.Combine(Directory.CreateTempSubdirectory("kv-harm-").FullName, "busy.conf");
         await File.WriteAllTextAsync(hocon, $"""
             kv.extensions = ["{typeof(Restless).FullName}, {typeof(Restless).Assembly.GetName().Name}"]
-            kv.extension-dir = "{AppContext.BaseDirectory}"
+            kv.extension-dir = {HoconText.Quote(AppContext.BaseDirectory)}
             """);
         var processor = File.ReadLines("/proc/self/status").Single(static line => line.StartsWith("Cpus_allowed_list:", StringComparison.Ordinal))
             .Split('\t', '-', ',')[1];

@@ -5,6 +5,7 @@ using Akka.Streams.Dsl;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
 using Kv.Hosting;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -33,7 +34,7 @@ public sealed class HostingTests : IDisposable
         builder.Services.AddAkka("shop", akka =>
         {
             akka.WithKvNode($$"""
-                kv.data-dir = "{{_dir}}"
+                kv.data-dir = {{HoconText.Quote(_dir)}}
                 kv.client { listen-urls = ["{{Url}}"], advertise-urls = ["{{Url}}"] }
                 kv.peer { listen-urls = ["http://127.0.0.1:{{_peerPort}}"], advertise-urls = ["http://127.0.0.1:{{_peerPort}}"] }
                 kv.persistence.journal.first-segment-bytes = 64 KiB

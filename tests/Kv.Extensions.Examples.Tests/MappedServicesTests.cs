@@ -1,5 +1,6 @@
 using System.Net;
 using Akka.Hosting;
+using Kv.Actors.Settings;
 using Kv.Client;
 using Kv.Hosting;
 using Kv.Testing;
@@ -40,7 +41,7 @@ public sealed class MappedServicesTests : IDisposable
             if (withNode)
             {
                 akka.WithKvNode($$"""
-                    kv.data-dir = "{{_dir}}"
+                    kv.data-dir = {{HoconText.Quote(_dir)}}
                     kv.client { listen-urls = ["http://127.0.0.1:{{_unused}}"], advertise-urls = ["http://127.0.0.1:{{_grpc}}"] }
                     kv.peer { listen-urls = ["http://127.0.0.1:{{_peer}}"], advertise-urls = ["http://127.0.0.1:{{_peer}}"] }
                     kv.persistence.journal.first-segment-bytes = 64 KiB

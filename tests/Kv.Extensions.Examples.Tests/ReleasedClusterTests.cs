@@ -1,3 +1,4 @@
+using Kv.Actors.Settings;
 using Kv.Client;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -19,7 +20,7 @@ public sealed class ReleasedClusterTests
         await using var r = await UnpackAsync(folder, "r", "127.86.5.3", "--enable-consul", $"--listen-consul-urls={consul}", "--listen-consul-dns=");
         await File.WriteAllTextAsync(Settings(p), $"""
             kv.extensions = ["{typeof(Ledger).FullName}, {typeof(Ledger).Assembly.GetName().Name}"]
-            kv.extension-dir = "{AppContext.BaseDirectory}"
+            kv.extension-dir = {HoconText.Quote(AppContext.BaseDirectory)}
             """);
         await Task.WhenAll(p.LaunchAsync(), q.LaunchAsync(), r.LaunchAsync());
 

@@ -1,3 +1,4 @@
+using Kv.Actors.Settings;
 using Kv.Client;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -20,7 +21,7 @@ public sealed class ReleasedEventsTests
         var hocon = Path.Combine(Directory.CreateTempSubdirectory("kv-ledger-").FullName, "ledger.conf");
         await File.WriteAllTextAsync(hocon, $"""
             kv.extensions = ["{typeof(Ledger).FullName}, {typeof(Ledger).Assembly.GetName().Name}"]
-            kv.extension-dir = "{AppContext.BaseDirectory}"
+            kv.extension-dir = {HoconText.Quote(AppContext.BaseDirectory)}
             """);
         var servers = new List<KvServer>();
         try

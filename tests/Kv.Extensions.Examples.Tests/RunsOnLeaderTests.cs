@@ -3,6 +3,7 @@ using Akka.Streams.Dsl;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
 using Kv.Hosting;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -49,7 +50,7 @@ public sealed class RunsOnLeaderTests : IDisposable
         return TestHost.StartAsync(akka => akka.WithKvNode($$"""
             kv.akka.cluster = {{akkaCluster}}
             kv.name = m{{member}}
-            kv.data-dir = "{{_folder.FullName}}/{{member}}"
+            kv.data-dir = {{HoconText.Quote($"{_folder.FullName}/{member}")}}
             kv.client { listen-urls = ["{{client}}"], advertise-urls = ["{{client}}"] }
             kv.peer { listen-urls = ["{{_peers[member]}}"], advertise-urls = ["{{_peers[member]}}"] }
             kv.cluster { initial-members = [{{string.Join(", ", members)}}], initial-state = {{state}} }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
+using Kv.Actors.Settings;
 using Kv.Client;
 using Kv.Simulation.Extensions;
 using Kv.Testing;
@@ -41,7 +42,7 @@ public sealed class ShardedChangeCounterTests : KvExtensionTest
         var hocon = Path.GetTempFileName();
         await File.WriteAllTextAsync(hocon, $"""
             kv.extensions = ["{type.FullName}, {type.Assembly.GetName().Name}"]
-            kv.extension-dir = "{AppContext.BaseDirectory}"
+            kv.extension-dir = {HoconText.Quote(AppContext.BaseDirectory)}
             """);
         await using var servers = await ProcessCluster.StartAsync(3, "--hocon", hocon);
         try

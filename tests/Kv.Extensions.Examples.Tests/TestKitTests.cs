@@ -4,6 +4,7 @@ using Akka.Hosting.TestKit;
 using Akka.Persistence;
 using Kv.Actors.Extensions;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
 using Kv.Client.Akka;
 using Kv.Hosting;
 using Kv.Testing;
@@ -125,7 +126,7 @@ internal sealed class TestMember
         var (client, peer) = ($"http://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");
 
         return akka.WithKvNode($$"""
-            kv.data-dir = "{{_dir}}"
+            kv.data-dir = {{HoconText.Quote(_dir)}}
             kv.client { listen-urls = ["{{client}}"], advertise-urls = ["{{client}}"] }
             kv.peer { listen-urls = ["{{peer}}"], advertise-urls = ["{{peer}}"] }
             kv.persistence.journal { first-segment-bytes = 64 KiB, segment-bytes = 1 MiB }

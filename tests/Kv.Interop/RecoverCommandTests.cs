@@ -1,3 +1,4 @@
+using Kv.Actors.Settings;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
@@ -113,7 +114,7 @@ public sealed class RecoverCommandTests
 
         // A backup that remains in the settings is not restored.
         var settings = Path.Combine(member.Scratch, "member.conf");
-        await File.WriteAllTextAsync(settings, $"kv.cluster.restore-from = \"{backup}\"", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(settings, $"kv.cluster.restore-from = {HoconText.Quote(backup)}", TestContext.Current.CancellationToken);
         var alone = await RecoverAsync("", "--yes", $"--data-dir={member.DataDir}", "--hocon", settings);
         Assert.Contains("holds revision 3, 2 keys.", alone.Succeeded(), StringComparison.Ordinal);
         Assert.Contains("The member is recovered.", alone.Output, StringComparison.Ordinal);

@@ -30,6 +30,22 @@ public static partial class HoconText
         }
     }
 
+    /// <summary>Returns a text as a quoted HOCON string. Use it for every path or other text that a program puts into its settings.</summary>
+    /// <example><code>
+    /// var hocon = $"kv.data-dir = {HoconText.Quote(Path.GetTempPath())}";
+    /// </code></example>
+    public static string Quote(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        var escaped = text.Select(static c => c switch
+        {
+            '"' or '\\' => $"\\{c}",
+            < ' ' => $"\\u{(int)c:x4}",
+            _ => c.ToString(),
+        });
+        return $"\"{string.Concat(escaped)}\"";
+    }
+
     /// <summary>Turns CR, NEL and Unicode's separators into LF, and drops invisible marks, such as the BOM of a file that was appended.</summary>
     /// <remarks>Akka ends a comment only at LF, and would treat the rest of the file as part of the comment.</remarks>
     private static string Normalize(string text) => Special.Replace(text, static found =>
@@ -49,6 +65,13 @@ public static partial class HoconText
         | (?<invisible>[\uFEFF\u200B])
         """", RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Special { get; }
+
+    [GeneratedRegex("""\G\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})""")]
+    private static partial Regex Escape { get; }
+
+    /// <summary>Matches the text before a backslash in a path: the value begins with a drive, or its key names a file or directory.</summary>
+    [GeneratedRegex("""(?:"[A-Za-z]:(?:[\\/][^"]*)?|\b(?:dir|directory|file|path|outputs|restore-from|to)\s*[=:]\s*\[?\s*"[^"]*)$""")]
+    private static partial Regex InPath { get; }
 
     private static void CheckSyntax(string text)
     {
@@ -71,6 +94,8 @@ public static partial class HoconText
                     break;
                 case '\u201C' or '\u201D' or '\u201E':
                     throw new FormatException($"line {line}: {text[i]} is a typographic quote: write \" instead");
+                case '\\':
+                    throw StrayBackslash(line);
                 case '[' or '{':
                     open.Push((text[i], line));
                     break;
@@ -108,11 +133,28 @@ public static partial class HoconText
                 return i + 1 - start;
             }
 
-            i += text[i] == '\\' ? 1 : 0;
+            if (text[i] == '\\')
+            {
+                CheckEscape(text, i++, line);
+            }
         }
 
         throw new FormatException($"line {line}: a quote is not closed");
     }
+
+    /// <summary>Refuses an unknown escape, and one that would put a control character into a path, as in <c>"C:\temp\new"</c>.</summary>
+    private static void CheckEscape(string text, int backslash, int line)
+    {
+        const int MaxPathLength = 300;
+        var before = text.AsSpan(Math.Max(0, backslash - MaxPathLength)..backslash);
+        if (!Escape.IsMatch(text, backslash) || (text[backslash + 1] is 'b' or 'f' or 'n' or 'r' or 't' && InPath.IsMatch(before)))
+        {
+            throw StrayBackslash(line);
+        }
+    }
+
+    private static FormatException StrayBackslash(int line) => new(
+        $"""line {line}: a backslash begins an escape in HOCON: write a path as "C:/data" or "C:\\data", or in a program with HoconText.Quote""");
 
     private static char Closing(char bracket) => bracket == '[' ? ']' : '}';
 

@@ -84,8 +84,8 @@ public static class ReferenceConfig
     {
         var actor = config.WithFallback(s_clusterDefaults).GetConfig("akka.actor");
         return ConfigurationFactory.ParseString($$"""
-            akka.actor.serializers.json = {{Quote(actor.GetString("serializers.json"))}}
-            akka.actor.serialization-bindings { "System.Object" = {{Quote(actor.GetString("serialization-bindings.\"System.Object\""))}} }
+            akka.actor.serializers.json = {{HoconText.Quote(actor.GetString("serializers.json"))}}
+            akka.actor.serialization-bindings { "System.Object" = {{HoconText.Quote(actor.GetString("serialization-bindings.\"System.Object\""))}} }
             """);
     }
 
@@ -104,8 +104,8 @@ public static class ReferenceConfig
             "Kv.Actors.Raft.RaftEvent, Kv.Actors" = kv-raft
           }
         }
-        {{JournalId}}.dir = {{Quote(settings.WalDir)}}
-        {{SnapshotStoreId}}.dir = {{Quote(Path.Combine(settings.DataDir, "member", "snap"))}}
+        {{JournalId}}.dir = {{HoconText.Quote(settings.WalDir)}}
+        {{SnapshotStoreId}}.dir = {{HoconText.Quote(Path.Combine(settings.DataDir, "member", "snap"))}}
         """);
 
     /// <summary>Keeps Akka's cluster settings out of the node's own actor system, which is not part of that cluster.</summary>
@@ -284,7 +284,4 @@ public static class ReferenceConfig
           log-remote-lifecycle-events = off
         }
         """);
-
-    private static string Quote(string text) =>
-        $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 }

@@ -1,6 +1,7 @@
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 using Xunit;
 
@@ -55,7 +56,7 @@ internal static class ClusterPast
         this TestCluster cluster, string name, IReadOnlyList<string>? members = null, string state = "new", string more = "") =>
         new(cluster.HoconOf(name, members, state, more), PhysicalDisk.Instance, TimeProvider.System);
 
-    public static string RestoreFrom(string backup) => $"kv.cluster.restore-from = \"{backup}\"";
+    public static string RestoreFrom(string backup) => $"kv.cluster.restore-from = {HoconText.Quote(backup)}";
 
     public static async Task StopAllAsync(this TestCluster cluster)
     {

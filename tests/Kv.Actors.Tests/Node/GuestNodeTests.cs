@@ -4,6 +4,7 @@ using Kv.Actors.Extensions;
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
 using Kv.Testing;
 using Xunit;
 
@@ -18,7 +19,7 @@ public sealed class GuestNodeTests : IDisposable
 
     private ActorSystem Host() => ActorSystem.Create("shop", KvNode.ConfigFor(
         "kv.extensions = [\"Kv.Actors.Tests.Extensions.Copier, Kv.Actors.Tests\"], akka.loglevel = OFF",
-        $"kv.data-dir = \"{_dir}\", kv.peer.listen-urls = [], kv.persistence.journal.first-segment-bytes = 64 KiB"));
+        $"kv.data-dir = {HoconText.Quote(_dir)}, kv.peer.listen-urls = [], kv.persistence.journal.first-segment-bytes = 64 KiB"));
 
     [Fact]
     public async Task A_node_comes_and_goes_and_the_system_stays()

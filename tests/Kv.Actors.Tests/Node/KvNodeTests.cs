@@ -6,6 +6,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 using Kv.Testing;
 using Xunit;
@@ -26,7 +27,7 @@ public sealed class KvNodeTests : IDisposable
 
     internal static Task<KvNode> OpenAsync(string dataDir, string more = "", IDisk? disk = null) => KvNode.StartAsync(
         [
-            more, $"kv.data-dir = \"{dataDir}\", kv.peer.listen-urls = [], akka.loglevel = OFF, kv.persistence.journal.segment-bytes = 64 KiB, "
+            more, $"kv.data-dir = {HoconText.Quote(dataDir)}, kv.peer.listen-urls = [], akka.loglevel = OFF, kv.persistence.journal.segment-bytes = 64 KiB, "
                 + "kv.persistence.journal.first-segment-bytes = 64 KiB",
         ],
         new NodeMetrics(new MetricsRegistry()), HostServices.Real with { Disk = disk ?? HostServices.Real.Disk });

@@ -4,6 +4,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 using Kv.Testing;
 using Xunit;
@@ -115,7 +116,7 @@ public sealed class RecoveryTests
     {
         await using var cluster = new TestCluster(hocon: "kv.peer.ping-interval = 100ms");
         var (directory, unmounted) = (cluster.PathOf("backups"), cluster.PathOf("unmounted"));
-        var backups = $"kv.backup {{ directory = \"{Directory.CreateDirectory(directory).FullName}\", interval = 1s }}";
+        var backups = $"kv.backup {{ directory = {HoconText.Quote(Directory.CreateDirectory(directory).FullName)}, interval = 1s }}";
         await cluster.StartAsync("a", ["a"], more: backups);
         var old = await cluster.BackUpAsync("a");
         await cluster.PutAsync("a", "k", "newer");

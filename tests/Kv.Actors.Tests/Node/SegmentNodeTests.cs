@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Settings;
 using Kv.Actors.Tests.Apply;
 using Kv.Persistence.Io;
 using Kv.Testing;
@@ -100,7 +101,7 @@ public sealed class SegmentNodeTests : IDisposable
         var copy = Path.Combine(_folder, name);
         File.Copy(Files("*.manifest")[0], copy);
         var refused = await Assert.ThrowsAsync<InvalidDataException>(
-            () => KvNodeTests.OpenAsync(Path.Combine(_folder, "new"), $"kv.cluster.restore-from = \"{copy}\""));
+            () => KvNodeTests.OpenAsync(Path.Combine(_folder, "new"), $"kv.cluster.restore-from = {HoconText.Quote(copy)}"));
         Assert.Contains(copy, refused.Message, StringComparison.Ordinal);
     }
 

@@ -2,6 +2,7 @@ using Kv.Actors.Bootstrap;
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 using Kv.Persistence.Threading;
 using Kv.Testing;
@@ -21,7 +22,7 @@ public sealed class ShutdownTests : IDisposable
     public async Task A_stop_waits_for_a_checkpoint_and_keeps_the_directory_locked_if_it_hangs()
     {
         var node = await KvNode.StartAsync(
-            [$"kv.data-dir = \"{_dir}\", kv.peer.listen-urls = [], akka.loglevel = OFF"],
+            [$"kv.data-dir = {HoconText.Quote(_dir)}, kv.peer.listen-urls = [], akka.loglevel = OFF"],
             new NodeMetrics(new MetricsRegistry()), HostServices.Real with { Executor = _checkpoints });
         Assert.Equal(KvError.None, await node.PublishAsync());
         await KvNodeTests.PutAsync(node, "a", "1");

@@ -7,6 +7,7 @@ using Kv.Actors.Mvcc;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Raft;
+using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -144,7 +145,7 @@ internal sealed class TestCluster : IAsyncDisposable
             akka { loglevel = OFF, stdout-loglevel = OFF }
             kv {
               name = {{name}}
-              data-dir = "{{_root}}/{{name}}"
+              data-dir = {{HoconText.Quote($"{_root}/{name}")}}
               peer { listen-urls = [{{(_remote ? $"\"{url}\"" : "")}}], advertise-urls = ["{{url}}"] }
               cluster { initial-members = [{{initial}}], initial-state = {{state}} }
               raft { heartbeat-interval = {{TickGate.Interval.TotalMilliseconds}}ms, election-timeout = 300ms, slow-leader-timeout = 0s }

@@ -1,3 +1,5 @@
+using Kv.Actors.Settings;
+
 extern alias server;
 
 using Akka.Actor;
@@ -54,7 +56,7 @@ public sealed class PersistenceOptionsTests(SharedServers servers)
         var peer = $"http://127.0.0.1:{FreePorts.Next()}";
         await using (var shop = await PersistentApplication.StartAsync(akka => akka
             .WithKvNode($$"""
-                kv.data-dir = "{{folder.FullName}}"
+                kv.data-dir = {{HoconText.Quote(folder.FullName)}}
                 kv.client { listen-urls = ["{{url}}"], advertise-urls = ["{{url}}"] }
                 kv.peer { listen-urls = ["{{peer}}"], advertise-urls = ["{{peer}}"] }
                 kv.persistence.journal.first-segment-bytes = 64 KiB
@@ -98,7 +100,7 @@ public sealed class PersistenceOptionsTests(SharedServers servers)
         var (folder, own, peer) = (Directory.CreateTempSubdirectory("kv-options-"), FreePorts.Next(), FreePorts.Next());
         var refused = await Assert.ThrowsAnyAsync<Exception>(() => PersistentApplication.StartAsync(akka => _ = isMember
             ? akka.WithKvNode($$"""
-                kv.data-dir = "{{folder.FullName}}"
+                kv.data-dir = {{HoconText.Quote(folder.FullName)}}
                 kv.client { listen-urls = ["http://127.0.0.1:{{own}}"], advertise-urls = ["http://127.0.0.1:{{own}}"] }
                 kv.peer { listen-urls = ["http://127.0.0.1:{{peer}}"], advertise-urls = ["http://127.0.0.1:{{peer}}"] }
                 """).WithJournal(new KvNodeJournalOptions { Application = "shop" }).WithSnapshot(new KvNodeSnapshotOptions { Application = "other" })

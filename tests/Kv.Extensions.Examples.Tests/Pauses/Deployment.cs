@@ -1,3 +1,4 @@
+using Kv.Actors.Settings;
 using Kv.Client;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -72,7 +73,7 @@ internal sealed class Deployment(bool isEmbedded, int members = 3, bool hasProxi
         ? ["--hocon", $$"""
             kv.akka.cluster = on
             kv.name = {{Servers[number].Name}}
-            kv.data-dir = "{{Servers[number].DataDir}}"
+            kv.data-dir = {{HoconText.Quote(Servers[number].DataDir)}}
             kv.client { listen-urls = ["{{Servers[number].Url}}"], advertise-urls = ["{{Servers[number].Url}}"] }
             kv.peer { listen-urls = ["{{Servers[number].PeerUrl}}"], advertise-urls = ["{{Servers[number].AdvertisedPeerUrl}}"] }
             kv.cluster.initial-members = ["{{string.Join("\", \"", Servers.InitialCluster.Split(','))}}"]

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Akka.Actor;
+using Kv.Actors.Settings;
 using Kv.Load.Servers;
 
 namespace Kv.Load.Beside;
@@ -20,7 +21,8 @@ internal sealed class BusyActors(string folder, int count, TimeSpan message) : S
         {
             var settings = Path.Combine(folder, "busy.conf");
             File.WriteAllText(settings, $$"""
-                kv { akka.cluster = on, extension-dir = "{{AppContext.BaseDirectory}}", extensions = ["{{typeof(BusyExtension).FullName}}, Kv.Load"] }
+                kv { akka.cluster = on, extension-dir = {{HoconText.Quote(AppContext.BaseDirectory)}} }
+                kv.extensions = ["{{typeof(BusyExtension).FullName}}, Kv.Load"]
                 busy { switch = "{{Switch}}", count = {{count}}, message-ticks = {{message.Ticks}} }
                 """);
             return [$"--hocon={settings}"];

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Kv.Actors.Settings;
 using Kv.Load.Servers;
 using Kv.Load.Workloads;
 using Kv.Testing.Processes;
@@ -74,14 +75,14 @@ internal sealed record ContinuousBackupCost(ServerKind Kind, string DataRoot)
             await PutAsync(ours, keys, valueBytes: 1024, _patience, limit: keys);
             (await Command.RunAsync("etcdctl", [$"--endpoints={ours.Client}", "snapshot", "save", snapshot], limit: _patience)).Succeeded();
 
-            await File.WriteAllTextAsync(settings, $"kv.backup.continuous.to = \"{url}\"");
+            await File.WriteAllTextAsync(settings, $"kv.backup.continuous.to = {HoconText.Quote(url)}");
             await ours.RelaunchAsync(empty: false);
             await ours.WaitReadyAsync();
             await UploadedAsync(ours);
             await PutAsync(ours, keys, valueBytes: 1024, _patience, limit: 100_000);
             await UploadedAsync(ours);
             await ours.KillAsync();
-            await File.WriteAllTextAsync(settings, $"kv.cluster.restore-from = \"{url}\"");
+            await File.WriteAllTextAsync(settings, $"kv.cluster.restore-from = {HoconText.Quote(url)}");
             await Command.RunAsync("sync", [], limit: _patience);
             ours.Relaunch(empty: true);
             var restored = await ServingAsync(ours, keys);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Kv.Actors.Model;
+using Kv.Actors.Settings;
 using Kv.Simulation.Machines;
 using Kv.Testing;
 
@@ -73,8 +74,8 @@ internal sealed class Deployment
     public string Hocon => string.Create(CultureInfo.InvariantCulture, $$"""
         kv.cluster.manage = {{(IsManaged ? "on" : "off")}}
         kv.cluster.size = {{(HasClusterSize ? Wanted.Count : 0)}}
-        kv.cluster.restore-from = "{{RestoreFrom}}"
-        kv.backup { directory = "{{(HasBackups ? BackupDirectory : "")}}", interval = {{BackupInterval.TotalSeconds}}s, keep = {{_backupsKept}} }
+        kv.cluster.restore-from = {{HoconText.Quote(RestoreFrom)}}
+        kv.backup { directory = {{HoconText.Quote(HasBackups ? BackupDirectory : "")}}, interval = {{BackupInterval.TotalSeconds}}s, keep = {{_backupsKept}} }
         """);
 
     public MemberService ServiceOn(SimMachine machine) => Services[machine.Number - 1];

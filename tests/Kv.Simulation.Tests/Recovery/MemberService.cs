@@ -1,5 +1,6 @@
 using Kv.Actors.Membership;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
 using Kv.Actors.State;
 using Kv.Simulation.Machines;
 
@@ -100,8 +101,8 @@ internal sealed class MemberService
     /// <param name="backup">The value of <c>--restore-from</c>; empty for none.</param>
     public MemberRecovery Recover(string backup) => new(
         [
-            $"kv {{ name = \"{Machine.Name}\", data-dir = \"{DataDir}\", peer.advertise-urls = [\"{Machine.Url}\"] }}",
-            $"kv.cluster.restore-from = \"{backup}\"",
+            $"kv {{ name = \"{Machine.Name}\", data-dir = {HoconText.Quote(DataDir)}, peer.advertise-urls = [\"{Machine.Url}\"] }}",
+            $"kv.cluster.restore-from = {HoconText.Quote(backup)}",
             Flags(),
         ],
         Disk,

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Model;
+using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 using Kv.Persistence.Objects;
 using Kv.Simulation.Machines;
@@ -70,7 +71,7 @@ internal sealed class SimBucket
     public string Hocon => $$"""
         kv.backup.continuous {
           to = "{{MemoryObjectStore.Url}}"
-          key-file = "{{(Keys == BackupKeys.None ? "" : KeyPath)}}"
+          key-file = {{HoconText.Quote(Keys == BackupKeys.None ? "" : KeyPath)}}
           upload-interval = {{UploadInterval.TotalSeconds}}s
           base-interval = {{BaseInterval.TotalSeconds}}s
           verify-interval = {{VerifyInterval.TotalSeconds}}s

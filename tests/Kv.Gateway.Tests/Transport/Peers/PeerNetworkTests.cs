@@ -69,7 +69,7 @@ public sealed class PeerNetworkTests : IDisposable
     public async Task A_member_that_listens_on_http_connects_to_one_that_has_moved_to_https(string setup)
     {
         var (cert, key) = _known.Make("member", "127.0.0.1");
-        var auto = $"kv.peer.tls.auto-tls = on, kv.data-dir = \"{_known.Folder}\"";
+        var auto = $"kv.peer.tls.auto-tls = on, kv.data-dir = {HoconText.Quote(_known.Folder)}";
         var (ofMoved, ofPlain) = setup switch
         {
             "certificate files" => (Tls(cert, key, _known.AuthorityFile), Tls(cert, key, _known.AuthorityFile)),
@@ -247,7 +247,7 @@ public sealed class PeerNetworkTests : IDisposable
     }
 
     private static string Tls(string cert, string key, string ca) =>
-        $"kv.peer.tls {{ cert-file = \"{cert}\", key-file = \"{key}\", trusted-ca-file = \"{ca}\" }}";
+        $"kv.peer.tls {{ cert-file = {HoconText.Quote(cert)}, key-file = {HoconText.Quote(key)}, trusted-ca-file = {HoconText.Quote(ca)} }}";
 
     private static async Task<PeerNetwork> ListenAsync(string[] urls, string hocon = "")
     {

@@ -22,7 +22,7 @@ public sealed class DamagedBackupTests : IDisposable
     public async Task Damage_to_any_object_gives_the_right_state_or_names_the_object_and_a_point_that_works(bool isEncrypted)
     {
         var keys = isEncrypted ? KeyFile("keys", _key) : "";
-        await using var cluster = await StartAsync($"kv.backup.continuous {{ base-interval = 1s, key-file = \"{keys}\" }}", "a");
+        await using var cluster = await StartAsync($"kv.backup.continuous {{ base-interval = 1s, key-file = {HoconText.Quote(keys)} }}", "a");
         var states = new Dictionary<long, string> { [1] = Describe(cluster["a"].PublishedState.Current) };
         for (var i = 0; i < 5; i++)
         {
@@ -70,7 +70,7 @@ public sealed class DamagedBackupTests : IDisposable
     public async Task A_new_key_begins_a_new_base_and_the_old_key_is_needed_only_for_earlier_points()
     {
         var keys = KeyFile("keys", _key);
-        await using var cluster = await StartAsync($"kv.backup.continuous {{ base-interval = 1s, key-file = \"{keys}\" }}", "a");
+        await using var cluster = await StartAsync($"kv.backup.continuous {{ base-interval = 1s, key-file = {HoconText.Quote(keys)} }}", "a");
         var old = await cluster.ApplyAsync("a", Put("k", "old"));
         await cluster.PutAsync("a", "other", "1");
         await cluster.UploadedAsync();
@@ -92,7 +92,7 @@ public sealed class DamagedBackupTests : IDisposable
     public async Task A_key_file_that_cannot_be_used_ends_the_start_and_later_stops_the_uploads()
     {
         var keys = KeyFile("keys", "hunter2");
-        await using var cluster = new TestCluster(hocon: $"{Hocon}kv.backup.continuous.key-file = \"{keys}\"");
+        await using var cluster = new TestCluster(hocon: $"{Hocon}kv.backup.continuous.key-file = {HoconText.Quote(keys)}");
         Assert.Contains($"line 1 of the key file {keys} is not a key", await cluster.RefusalAsync("a", ["a"]), StringComparison.Ordinal);
 
         KeyFile("keys", _key);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
+using Kv.Actors.Settings;
 using Kv.Actors.Tests.Node;
 using Kv.Testing;
 using Xunit;
@@ -95,6 +96,6 @@ public class DisagreementTests
     {
         var path = cluster.PathOf($"{digit}.key");
         await File.WriteAllTextAsync(path, new string(digit, 64));
-        return $"kv.backup.continuous.key-file = \"{path}\"";
+        return $"kv.backup.continuous.key-file = {HoconText.Quote(path)}";
     }
 }

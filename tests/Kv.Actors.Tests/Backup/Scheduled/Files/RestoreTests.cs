@@ -1,6 +1,7 @@
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Membership;
 using Kv.Actors.Mvcc;
+using Kv.Actors.Settings;
 using Kv.Actors.Tests.Node;
 using Kv.Persistence.Io;
 using Kv.Testing;
@@ -19,7 +20,7 @@ public sealed class RestoreTests : IDisposable
     public async Task Each_backup_is_the_state_at_its_revision_and_a_new_cluster_starts_from_the_newest()
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
-        var setting = $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 0 }}\nkv.cluster.restore-bump-revision = off";
+        var setting = $"kv.backup {{ directory = {HoconText.Quote(backups)}, interval = 1s, keep = 0 }}\nkv.cluster.restore-bump-revision = off";
         List<string> before;
         await using (var node = await KvNodeTests.StartAsync(Path.Combine(_folder, "old"), setting))
         {
@@ -46,13 +47,13 @@ public sealed class RestoreTests : IDisposable
 
         var refused = await Assert.ThrowsAsync<InvalidDataException>(() => KvNodeTests.StartAsync(Path.Combine(_folder, "new"), setting));
         Assert.Contains($"add --restore-from={backups}", refused.Message, StringComparison.Ordinal);
-        await using (var node = await KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = \"{backups}\""))
+        await using (var node = await KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = {HoconText.Quote(backups)}"))
         {
             Assert.Equal(before, Records(node.PublishedState.Current.Kv));
             Assert.Equal(52, await KvNodeTests.PutAsync(node, "more", "1"));
         }
 
-        await using (var node = await KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = \"{backups}\""))
+        await using (var node = await KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = {HoconText.Quote(backups)}"))
         {
             Assert.Equal(52, node.PublishedState.Current.Kv.CurrentRevision);      // the backup is used at the first start only
         }
@@ -60,7 +61,7 @@ public sealed class RestoreTests : IDisposable
         // A member that has lost only its identity keeps its data, regardless of leftover flags.
         File.Delete(Path.Combine(_folder, "new", "member", "kvactors-member"));
         await Assert.ThrowsAnyAsync<IOException>(() =>
-            KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = \"{backups}\""));
+            KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = {HoconText.Quote(backups)}"));
         Assert.Empty(Directory.GetFiles(Path.Combine(_folder, "new", "member", "snap"), "*.broken"));
     }
 
@@ -69,7 +70,7 @@ public sealed class RestoreTests : IDisposable
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
         await using (var old = await TestCluster.BootstrapAsync(
-            hocon: $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}", names: ["a", "b", "c"]))
+            hocon: $"kv.backup {{ directory = {HoconText.Quote(backups)}, interval = 1s, keep = 2 }}", names: ["a", "b", "c"]))
         {
             await old.PutAsync(await old.LeaderAsync(), "kept", "yes");
             await Eventually.HoldsAsync(() => Directory.GetFiles(backups, "*-2.db").Length > 0);
@@ -77,7 +78,7 @@ public sealed class RestoreTests : IDisposable
 
         var file = Directory.GetFiles(backups, "*-2.db")[0];
         await using var restored = await TestCluster.BootstrapAsync(
-            hocon: $"kv.cluster {{ restore-from = \"{file}\", restore-bump-revision = off }}", names: ["a", "b", "c"]);
+            hocon: $"kv.cluster {{ restore-from = {HoconText.Quote(file)}, restore-bump-revision = off }}", names: ["a", "b", "c"]);
         Assert.Equal(3, await restored.PutAsync(await restored.LeaderAsync(), "more", "1"));
         Assert.All(restored.Nodes.Values, static node => Assert.Equal(3, node.PublishedState.Current.Members.Count));
     }
@@ -87,7 +88,7 @@ public sealed class RestoreTests : IDisposable
     public async Task An_initial_member_that_starts_late_gets_the_data_of_the_others()
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
-        var setting = $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}\nkv.cluster.restore-bump-revision = off";
+        var setting = $"kv.backup {{ directory = {HoconText.Quote(backups)}, interval = 1s, keep = 2 }}\nkv.cluster.restore-bump-revision = off";
         await using (var old = await KvNodeTests.StartAsync(Path.Combine(_folder, "old"), setting))
         {
             await KvNodeTests.PutAsync(old, "kept", "yes");
@@ -95,7 +96,7 @@ public sealed class RestoreTests : IDisposable
         }
 
         string[] names = ["a", "b", "c"];
-        await using var restored = new TestCluster(hocon: $"{setting}\nkv.cluster.restore-from = \"{backups}\"");
+        await using var restored = new TestCluster(hocon: $"{setting}\nkv.cluster.restore-from = {HoconText.Quote(backups)}");
         await Task.WhenAll(restored.StartAsync("a", names), restored.StartAsync("b", names));
         Assert.Equal(3, await restored.PutAsync("a", "more", "1"));
         await Eventually.HoldsAsync(() => Directory.GetFiles(backups, "*-3.db").Length > 0);
@@ -114,7 +115,7 @@ public sealed class RestoreTests : IDisposable
         ])
         {
             var refused = await Assert.ThrowsAsync<InvalidDataException>(() =>
-                KvNodeTests.StartAsync(Path.Combine(_folder, "data"), $"kv.cluster.restore-from = \"{from}\""));
+                KvNodeTests.StartAsync(Path.Combine(_folder, "data"), $"kv.cluster.restore-from = {HoconText.Quote(from)}"));
             Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
         }
     }

@@ -1,5 +1,6 @@
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Actors.Settings;
 using Kv.Actors.State;
 using Kv.Actors.Tests.Node;
 using Kv.Actors.Tests.Tenants;
@@ -90,6 +91,6 @@ public sealed class SmallRestoreTests : IAsyncDisposable
         store.Apply(Delete("k0"));
         var path = _cluster.PathOf("saved.db");
         CheckpointFile.WriteDatabase(PhysicalDisk.Instance, path, ExportedDatabase.Of(store.Root).WriteTo, static _ => { });
-        return $"kv.cluster.restore-from = \"{path}\"";
+        return $"kv.cluster.restore-from = {HoconText.Quote(path)}";
     }
 }
