@@ -28,6 +28,21 @@ jobs:
           dotnet-version: 10.0.x
       - run: .ci/run ${{ matrix.stage }}
 
+  portable:
+    name: default (${{ matrix.system }})
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [windows-2025, macos-15, ubuntu-24.04-arm]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          dotnet-version: 10.0.x
+      - run: dotnet test KvActors.sln
+
   # The tests expect the clients of Debian 12. They mount file systems and create namespaces, so the container is privileged.
   system:
     name: ${{ matrix.suite }}
@@ -70,7 +85,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [simulation, tests, chaos, kubernetes, zookeeper]
+        part: [simulation, tests, chaos, kubernetes, zookeeper, wine, guest]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -84,4 +99,5 @@ jobs:
           path: |
             artifacts/soak
             artifacts/kubernetes/*.log
+            artifacts/guest
             artifacts/zookeeper
