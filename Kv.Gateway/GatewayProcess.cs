@@ -9,8 +9,8 @@ using Kv.Gateway.Hosting;
 using Kv.Gateway.Hosting.Discovery;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;
+using Kv.Gateway.Platform;
 using Kv.Gateway.Ui;
-using Kv.Gateway.Unix;
 using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway;
@@ -60,7 +60,7 @@ internal static class GatewayProcess
     /// <returns>The exit code.</returns>
     public static int Refuse(ConfigResult.Refused refused)
     {
-        if (refused.Mistake is not { } mistake || IsAtPrompt())
+        if (refused.Mistake is not { } mistake || ThisProcess.IsAtPrompt)
         {
             using var error = StandardStream.Text(StandardStream.Error());
             error.WriteLine(refused.Text);
@@ -73,14 +73,13 @@ internal static class GatewayProcess
         return refused.ExitCode;
     }
 
-    private static bool IsAtPrompt() => !OperatingSystem.IsWindows() && Libc.IsAtPrompt(2);
-
     /// <summary>Selects the log format: etcd's, unless standard error is a terminal and no log setting was given.</summary>
-    private static LogFormat FormatFor(KvServerOptions options) =>
-        options.LogConsole ? LogFormat.Console
-        : options.LogIsAsked || !IsAtPrompt() ? LogFormat.Json
-        : Environment.GetEnvironmentVariable("NO_COLOR") is { Length: > 0 } || Environment.GetEnvironmentVariable("TERM") == "dumb" ? LogFormat.PlainPrompt
-        : LogFormat.Prompt;
+    private static LogFormat FormatFor(KvServerOptions options) => options switch
+    {
+        { LogConsole: true } => LogFormat.Console,
+        { LogIsAsked: false } when ThisProcess.IsAtPrompt => ThisProcess.ShowsColours ? LogFormat.Prompt : LogFormat.PlainPrompt,
+        _ => LogFormat.Json,
+    };
 
     private static async Task<int> RunAsync(ConfigResult.Run run, LogSink sink, KvLoggerProvider logs, ILogger log, StopSignals signals)
     {
@@ -202,7 +201,7 @@ internal static class GatewayProcess
         {
             var file = await program.Overwritten.ConfigureAwait(false);
             log.ProgramOverwritten(file);                      // also now, because the process may crash before its last line
-            _ = Task.Delay(_damagedStopTimeout, TimeProvider.System).ContinueWith(static _ => Libc.EndWith(1), TaskScheduler.Default);
+            _ = Task.Delay(_damagedStopTimeout, TimeProvider.System).ContinueWith(static _ => ThisProcess.EndWith(1), TaskScheduler.Default);
             await node.TransferLeadershipOnShutdownAsync().ConfigureAwait(false);
             return Exit.Failure(() => log.ProgramOverwritten(file));
         }

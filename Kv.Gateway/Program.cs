@@ -2,7 +2,7 @@ using System.Collections;
 using Kv.Gateway.Commands;
 using Kv.Gateway.Config;
 using Kv.Gateway.Hosting;
-using Kv.Gateway.Unix;
+using Kv.Gateway.Platform;
 
 namespace Kv.Gateway;
 
@@ -12,11 +12,7 @@ internal static class Program
 {
     private static async Task<int> Main(string[] args)
     {
-        if (!OperatingSystem.IsWindows() && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("HOME")))
-        {
-            Environment.SetEnvironmentVariable("HOME", "/");   // .NET needs it to find certificates, and a container's user may have none
-        }
-
+        ThisProcess.Prepare();
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(static pair => (string)pair.Key, static pair => (string?)pair.Value ?? "", StringComparer.Ordinal);
         HeapLimit.Apply(environment);

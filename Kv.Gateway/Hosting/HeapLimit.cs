@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Kv.Actors.Model;
-using Kv.Gateway.Unix;
+using Kv.Gateway.Platform;
 using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Hosting;
@@ -24,18 +24,26 @@ internal static class HeapLimit
     {
         var isSet = environment.Keys.Any(static name => name.Contains(Setting, StringComparison.Ordinal));
         _isFixed = isSet || !Environment.Is64BitProcess;
-        if (_isFixed || !RuntimeFeature.IsDynamicCodeSupported)
+        if (_isFixed)
         {
             return;
         }
 
         var current = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-        var container = current / 3 * 4;
-        var wanted = Math.Max(container - OutsideHeapBytes, container / 2);
+        var wanted = Choose(current, ControlGroup.ReadMemoryHigh(), RuntimeFeature.IsDynamicCodeSupported);
         if (wanted < current)
         {
             TrySet(wanted);
         }
+    }
+
+    /// <summary>Computes the limit from .NET's own. A <c>memory.high</c> counts like a container's limit.</summary>
+    public static long Choose(long current, long? memoryHigh, bool hasCompiler)
+    {
+        var heap = memoryHigh is { } high ? Math.Min(current, high / 4 * 3) : current;
+        var container = heap / 3 * 4;
+        var besideCompiler = Math.Max(container - OutsideHeapBytes, container / 2);
+        return hasCompiler ? Math.Min(heap, besideCompiler) : heap;
     }
 
     /// <summary>Keeps the heap smaller while an account's connections need more memory than there is outside it.</summary>
@@ -58,7 +66,7 @@ internal static class HeapLimit
                 return;
             }
 
-            if (needed < taken)
+            if (needed < taken && OperatingSystem.IsLinux())
             {
                 Libc.TrimMalloc();
             }

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Kv.Gateway.Config;
 using Kv.Gateway.Kestrel;
-using Kv.Gateway.Unix;
+using Kv.Gateway.Platform;
 
 namespace Kv.Gateway.Hosting;
 
@@ -62,7 +62,7 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
         }
         finally
         {
-            await StopAsync().ConfigureAwait(false);
+            await StopAsync(stop.IsCancellationRequested).ConfigureAwait(false);
         }
     }
 
@@ -156,11 +156,11 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
     }
 
     /// <summary>Stops all members at once, and kills those that do not exit in time.</summary>
-    private async Task StopAsync()
+    private async Task StopAsync(bool isInterrupted)
     {
         foreach (var process in _running.Values)
         {
-            Terminate(process);
+            Terminate(process, isInterrupted);
         }
 
         using var timeout = new CancellationTokenSource(_stopTimeout, clock);
@@ -180,20 +180,20 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
         output.WriteLine("stopped");
     }
 
-    private static void Terminate(Process process)
+    private static void Terminate(Process process, bool isInterrupted)
     {
         if (process.HasExited)
         {
             return;
         }
 
-        if (OperatingSystem.IsWindows())
-        {
-            process.Kill();
-        }
-        else
+        if (!OperatingSystem.IsWindows())
         {
             Libc.Send(process.Id, Libc.Terminate);
+        }
+        else if (!isInterrupted)                               // Ctrl+C reaches every process of the console, so the members are stopping already
+        {
+            process.Kill();
         }
     }
 

@@ -5,6 +5,7 @@ using Kv.Actors.Node;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
 using Kv.Gateway.Config;
+using Kv.Persistence.Io;
 
 namespace Kv.Gateway.Hosting;
 
@@ -90,6 +91,6 @@ internal static class SnapshotSaver
             target.Flush(flushToDisk: true);
         }
 
-        File.Move(partial, file);
+        PhysicalDisk.RenameToNew(partial, file);
     }
 }

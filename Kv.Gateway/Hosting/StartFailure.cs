@@ -1,5 +1,5 @@
 using Kv.Gateway.Config;
-using Kv.Gateway.Unix;
+using Kv.Gateway.Platform;
 
 namespace Kv.Gateway.Hosting;
 

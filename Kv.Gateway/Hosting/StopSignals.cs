@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
-using Kv.Gateway.Unix;
+using System.Runtime.Versioning;
+using Kv.Gateway.Platform;
 
 namespace Kv.Gateway.Hosting;
 
@@ -59,7 +60,7 @@ internal sealed class StopSignals : IDisposable
     /// <returns><paramref name="exitCode"/>, if it returns.</returns>
     public int Leave(int exitCode)
     {
-        if (exitCode == 0 && _received.Task.IsCompletedSuccessfully && !_isWindows)
+        if (exitCode == 0 && _received.Task.IsCompletedSuccessfully && !_isWindows && !OperatingSystem.IsWindows())
         {
             Libc.EndBy(NumberOf(_received.Task.Result));
         }
@@ -76,7 +77,7 @@ internal sealed class StopSignals : IDisposable
         if (signal.Signal == PosixSignal.SIGQUIT && !_isWindows)
         {
             _tell("quit", true);
-            Libc.EndWith(QuitExitCode);
+            ThisProcess.EndWith(QuitExitCode);
         }
 
         if (Interlocked.Exchange(ref _isAsked, 1) != 0)
@@ -93,5 +94,6 @@ internal sealed class StopSignals : IDisposable
         }
     }
 
+    [UnsupportedOSPlatform("windows")]
     private static int NumberOf(PosixSignal signal) => signal == PosixSignal.SIGTERM ? Libc.Terminate : Libc.Interrupt;
 }

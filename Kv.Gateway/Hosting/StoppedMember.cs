@@ -2,6 +2,7 @@ using Kv.Actors.Node;
 using Kv.Gateway.Config;
 using Kv.Gateway.Logging;
 using Kv.Persistence.Io;
+using Kv.Persistence.Platform;
 using Kv.Persistence.Wal;
 
 namespace Kv.Gateway.Hosting;
@@ -50,7 +51,7 @@ internal static class StoppedMember
     {
         if (Directory.Exists(copy))
         {
-            Directory.Delete(copy, recursive: true);
+            HeldFiles.OfSystem.Retry(() => Directory.Delete(copy, recursive: true));
         }
     }
 
@@ -92,7 +93,7 @@ internal static class StoppedMember
 
         foreach (var (path, name) in checkpoints)
         {
-            File.CreateSymbolicLink(Path.Combine(target, "snap", name), path);
+            FileLinks.LinkOrCopy(Path.Combine(target, "snap", name), path);
         }
 
         foreach (var (path, name) in segments)
@@ -104,7 +105,8 @@ internal static class StoppedMember
     /// <summary>Lists the files of one set in a folder, each with its name without the suffix.</summary>
     private static List<(string Path, string Name)> Files(string folder, string suffix) =>
     [
-        .. (Directory.Exists(folder) ? Directory.GetFiles(folder) : []).Where(path => path.EndsWith(suffix, StringComparison.Ordinal))
+        .. (Directory.Exists(folder) ? PhysicalDisk.Instance.List(folder) : []).Select(name => Path.Combine(folder, name))
+            .Where(path => File.Exists(path) && path.EndsWith(suffix, StringComparison.Ordinal))
             .Select(path => (Path: path, Name: Path.GetFileName(path)[..^suffix.Length]))
             .Where(static file => !file.Name.Contains(WalDirectory.AsideSuffix, StringComparison.Ordinal)),
     ];

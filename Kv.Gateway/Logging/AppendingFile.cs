@@ -1,4 +1,4 @@
-using Kv.Gateway.Unix;
+using Kv.Gateway.Platform;
 
 namespace Kv.Gateway.Logging;
 

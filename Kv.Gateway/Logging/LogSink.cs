@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Kv.Gateway.Config;
-using Kv.Gateway.Unix;
+using Kv.Gateway.Platform;
 
 namespace Kv.Gateway.Logging;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
-using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using System.Text;
+using Kv.Persistence.Platform;
 using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Persistence.Io;
@@ -9,7 +10,8 @@ namespace Kv.Persistence.Io;
 /// <remarks><code>
 ///  one event:  watch 4 bytes | mask 4 | cookie 4 | length of the name 4 | name, padded with zeros
 /// </code></remarks>
-internal sealed partial class InotifyWatch : IOpenWatch
+[SupportedOSPlatform("linux")]
+internal sealed class InotifyWatch : IOpenWatch
 {
     private const int NonBlocking = 0x800, CloseOnExec = 0x80000;
     private const uint Opened = 0x20, Overflowed = 0x4000;
@@ -24,8 +26,8 @@ internal sealed partial class InotifyWatch : IOpenWatch
     /// <summary>Watches a file; null if the system does not allow it, or the user's limit of watches is reached.</summary>
     public static InotifyWatch? Open(string path)
     {
-        var events = Begin(NonBlocking | CloseOnExec);
-        if (!events.IsInvalid && Add(events, Path.GetDirectoryName(Path.GetFullPath(path))!, Opened) >= 0)
+        var events = LinuxCalls.BeginWatching(NonBlocking | CloseOnExec);
+        if (!events.IsInvalid && LinuxCalls.AddWatch(events, Path.GetDirectoryName(Path.GetFullPath(path))!, Opened) >= 0)
         {
             return new InotifyWatch(events, Path.GetFileName(path));
         }
@@ -38,7 +40,7 @@ internal sealed partial class InotifyWatch : IOpenWatch
     public bool WasOpened()
     {
         var found = false;
-        for (nint read; (read = Read(_events, ref _buffer[0], _buffer.Length)) > 0;)
+        for (nint read; (read = LinuxCalls.Read(_events, ref _buffer[0], _buffer.Length)) > 0;)
         {
             for (var at = 0; at < read;)
             {
@@ -54,13 +56,4 @@ internal sealed partial class InotifyWatch : IOpenWatch
 
     /// <inheritdoc/>
     public void Dispose() => _events.Dispose();
-
-    [LibraryImport("libc", EntryPoint = "inotify_init1")]
-    private static partial SafeFileHandle Begin(int flags);
-
-    [LibraryImport("libc", EntryPoint = "inotify_add_watch", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Add(SafeFileHandle events, string path, uint mask);
-
-    [LibraryImport("libc", EntryPoint = "read")]
-    private static partial nint Read(SafeFileHandle events, ref byte buffer, nint count);
 }

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using Kv.Persistence.Platform;
 using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Persistence.Io;
@@ -10,7 +11,7 @@ namespace Kv.Persistence.Io;
 /// On Linux the durable operations are the system calls themselves (<c>fdatasync</c>, <c>fsync</c> of a directory,
 /// <c>posix_fallocate</c>, <c>flock</c>); elsewhere .NET's nearest equivalent is used.
 /// </remarks>
-public sealed partial class PhysicalDisk : IDisk
+public sealed class PhysicalDisk : IDisk
 {
     private const UnixFileMode DirectoryMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode FileMode600 = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -74,6 +75,12 @@ public sealed partial class PhysicalDisk : IDisk
         var names = new List<string>();
         foreach (var entry in Directory.EnumerateFileSystemEntries(directory))
         {
+            if (OperatingSystem.IsWindows() && WindowsFiles.IsRemoved(entry))
+            {
+                WindowsFiles.TryDeleteRemoved(entry);
+                continue;
+            }
+
             names.Add(Path.GetFileName(entry));
         }
 
@@ -86,15 +93,19 @@ public sealed partial class PhysicalDisk : IDisk
     {
         try
         {
-            if (mode == DiskOpen.Create && !OperatingSystem.IsWindows())
+            var access = mode == DiskOpen.Read ? FileAccess.Read : FileAccess.ReadWrite;
+            if (OperatingSystem.IsWindows())
+            {
+                return new PhysicalFile(path, WindowsFiles.Open(path, mode == DiskOpen.Create ? FileMode.CreateNew : FileMode.Open, access));
+            }
+
+            if (mode == DiskOpen.Create)
             {
                 var created = CreatePrivate(path);
                 return new PhysicalFile(path, created.SafeFileHandle, created);
             }
 
-            return new PhysicalFile(path, System.IO.File.OpenHandle(
-                path, mode == DiskOpen.Create ? FileMode.CreateNew : FileMode.Open,
-                mode == DiskOpen.Read ? FileAccess.Read : FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete));
+            return new PhysicalFile(path, System.IO.File.OpenHandle(path, FileMode.Open, access, FileShare.ReadWrite | FileShare.Delete));
         }
         catch (IOException e) when (IsFull(e))
         {
@@ -118,12 +129,31 @@ public sealed partial class PhysicalDisk : IDisk
     {
         try
         {
-            System.IO.File.Move(from, to, overwrite: true);
+            if (OperatingSystem.IsWindows())
+            {
+                WindowsFiles.Rename(from, to);
+            }
+            else
+            {
+                System.IO.File.Move(from, to, overwrite: true);
+            }
         }
         catch (IOException e) when (IsFull(e))
         {
             throw new DiskFullException(to, e);
         }
+    }
+
+    /// <summary>Renames a file, and refuses to replace another.</summary>
+    internal static void RenameToNew(string from, string to)
+    {
+        if (OperatingSystem.IsWindows() && !System.IO.File.Exists(to))
+        {
+            WindowsFiles.Rename(from, to);
+            return;
+        }
+
+        System.IO.File.Move(from, to, overwrite: false);
     }
 
     /// <inheritdoc/>
@@ -134,7 +164,18 @@ public sealed partial class PhysicalDisk : IDisk
             throw new FileNotFoundException($"{path} cannot be removed: it does not exist", path);
         }
 
-        RemovedFiles.Delete(path);
+        if (OperatingSystem.IsLinux())
+        {
+            RemovedFiles.Delete(path);
+        }
+        else if (OperatingSystem.IsWindows())
+        {
+            WindowsFiles.Delete(path);
+        }
+        else
+        {
+            System.IO.File.Delete(path);
+        }
     }
 
     /// <inheritdoc/>
@@ -142,10 +183,10 @@ public sealed partial class PhysicalDisk : IDisk
     {
         if (OperatingSystem.IsWindows())
         {
-            return;   // directory entries are journaled there and cannot be synced by handle
+            return;   // renames and deletions are written through, and a file's sync includes its name
         }
 
-        var descriptor = OpenDirectory(directory, 0);
+        var descriptor = UnixCalls.OpenDirectory(directory, 0);
         if (descriptor < 0)
         {
             throw Failure("open", directory, Marshal.GetLastPInvokeError());
@@ -153,7 +194,14 @@ public sealed partial class PhysicalDisk : IDisk
 
         try
         {
-            if (SyncDescriptor(descriptor) == 0)
+            if (OperatingSystem.IsMacOS())
+            {
+                using var handle = new SafeFileHandle(descriptor, ownsHandle: false);
+                RandomAccess.FlushToDisk(handle);              // F_FULLFSYNC: fsync would leave the entries in the drive's cache
+                return;
+            }
+
+            if (UnixCalls.SyncDescriptor(descriptor) == 0)
             {
                 return;
             }
@@ -167,7 +215,7 @@ public sealed partial class PhysicalDisk : IDisk
         finally
         {
             // Nothing is lost if this fails: the descriptor was only read from.
-            _ = CloseDescriptor(descriptor);
+            _ = UnixCalls.CloseDescriptor(descriptor);
         }
     }
 
@@ -177,14 +225,12 @@ public sealed partial class PhysicalDisk : IDisk
         SafeFileHandle handle;
         try
         {
-            var windows = OperatingSystem.IsWindows();
-            handle = System.IO.File.OpenHandle(
-                path, FileMode.OpenOrCreate, FileAccess.ReadWrite, windows ? FileShare.None : FileShare.ReadWrite | FileShare.Delete);
-            if (windows)
+            if (OperatingSystem.IsWindows())
             {
-                return handle;
+                return WindowsFiles.Lock(path);
             }
 
+            handle = System.IO.File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
             System.IO.File.SetUnixFileMode(handle, FileMode600);
         }
         catch (IOException e) when (IsFull(e))
@@ -197,7 +243,7 @@ public sealed partial class PhysicalDisk : IDisk
         }
 
         const int exclusive = 2, nonBlocking = 4;
-        if (FileLock(handle, exclusive | nonBlocking) == 0)
+        if (UnixCalls.FileLock(handle, exclusive | nonBlocking) == 0)
         {
             return handle;
         }
@@ -242,7 +288,8 @@ public sealed partial class PhysicalDisk : IDisk
     {
         if (OperatingSystem.IsWindows())
         {
-            return WindowsDiskSpace.Of(path);
+            var (total, available) = WindowsDiskSpace.Of(path);
+            return new DiskSpace(total, available);
         }
 
         var drive = new DriveInfo(Path.GetFullPath(path));   // statvfs underneath
@@ -300,7 +347,7 @@ public sealed partial class PhysicalDisk : IDisk
                 return;
             }
 
-            if (SyncData(handle) != 0)
+            if (LinuxCalls.SyncData(handle) != 0)
             {
                 throw Failure("fdatasync", Path, Marshal.GetLastPInvokeError());
             }
@@ -317,7 +364,7 @@ public sealed partial class PhysicalDisk : IDisk
             int error;
             do
             {
-                error = Advise(handle, 0, 0, DontNeed);
+                error = LinuxCalls.Advise(handle, 0, 0, DontNeed);
             }
             while (error == Interrupted);
             if (error is not (0 or NotSupported or InvalidArgument))
@@ -336,10 +383,10 @@ public sealed partial class PhysicalDisk : IDisk
 
             // Linux shortens a request to the device's read-ahead or its largest transfer, so further requests cover the rest. They skip cached pages.
             // Errors are left to the read that follows.
-            _ = Advise(handle, offset, bytes, WillNeed);
+            _ = LinuxCalls.Advise(handle, offset, bytes, WillNeed);
             for (var done = DefaultReadAheadBytes; done < bytes; done += DefaultReadAheadBytes)
             {
-                _ = Advise(handle, offset + done, Math.Min(DefaultReadAheadBytes, bytes - done), WillNeed);
+                _ = LinuxCalls.Advise(handle, offset + done, Math.Min(DefaultReadAheadBytes, bytes - done), WillNeed);
             }
         }
 
@@ -350,7 +397,7 @@ public sealed partial class PhysicalDisk : IDisk
                 int error;
                 do
                 {
-                    error = Preallocate(handle, 0, bytes);   // returns the error instead of setting errno
+                    error = LinuxCalls.Preallocate(handle, 0, bytes);   // returns the error instead of setting errno
                 }
                 while (error == Interrupted);
                 if (error == 0)
@@ -381,25 +428,4 @@ public sealed partial class PhysicalDisk : IDisk
 
         public void Dispose() => (owner ?? handle).Dispose();
     }
-
-    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
-    private static partial int SyncData(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "posix_fadvise")]
-    private static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
-
-    [LibraryImport("libc", EntryPoint = "posix_fallocate")]
-    private static partial int Preallocate(SafeFileHandle file, long offset, long length);
-
-    [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
-    private static partial int FileLock(SafeFileHandle file, int operation);
-
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int OpenDirectory(string path, int flags);
-
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static partial int SyncDescriptor(int descriptor);
-
-    [LibraryImport("libc", EntryPoint = "close", SetLastError = true)]
-    private static partial int CloseDescriptor(int descriptor);
 }

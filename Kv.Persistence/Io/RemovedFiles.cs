@@ -1,16 +1,19 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using Kv.Persistence.Platform;
 using Kv.Persistence.Threading;
 using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Persistence.Io;
 
-/// <summary>Removes files. On Linux, it frees the blocks of large files gradually.</summary>
+/// <summary>Removes files on Linux, and frees the blocks of large files gradually.</summary>
 /// <remarks>
 /// Many file systems report freed blocks to the disk immediately (mount option <c>discard</c>). Discarding a gigabyte can stall a disk for a third of a second,
 /// which delays the log's next sync and therefore every put. So a large file is unlinked at once and then truncated step by step. The process keeps it open for
 /// that; if the process exits, the system frees the rest.
 /// </remarks>
-internal static partial class RemovedFiles
+[SupportedOSPlatform("linux")]
+internal static class RemovedFiles
 {
     private const int StepBytes = 4 << 20;
     private const long MinBytesPerSecond = 16 << 20;
@@ -33,7 +36,7 @@ internal static partial class RemovedFiles
     /// <summary>Removes a file. Its blocks are freed within half a minute, or at once if the disk is nearly full. Open handles can still read it.</summary>
     public static void Delete(string path)
     {
-        var file = OperatingSystem.IsLinux() ? OpenIfLarge(path) : null;
+        var file = OpenIfLarge(path);
         try
         {
             File.Delete(path);
@@ -164,16 +167,13 @@ internal static partial class RemovedFiles
         }
 
         // The system grants a write lease only on a file that is open nowhere else. An unlinked file cannot be opened, so the lease cannot be broken.
-        if (Control(file, setLease, writeLease) == 0)
+        if (LinuxCalls.Control(file, setLease, writeLease) == 0)
         {
-            return Control(file, setLease, noLease) == 0 ? Use.None : Use.Kept;
+            return LinuxCalls.Control(file, setLease, noLease) == 0 ? Use.None : Use.Kept;
         }
 
         return Marshal.GetLastPInvokeError() == tryAgain ? Use.Open : Use.Kept;
     }
-
-    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    private static partial int Control(SafeFileHandle file, int command, int argument);
 
     /// <param name="Handle">Open for writing.</param>
     /// <param name="Directory">Where the file was.</param>

@@ -46,6 +46,6 @@ public static class SmallFile
         }
 
         disk.Rename(temporary, path);
-        disk.SyncDirectory(path[..path.LastIndexOf('/')]);
+        disk.SyncDirectory(path[..path.LastIndexOfAny(['/', Path.DirectorySeparatorChar])]);
     }
 }

@@ -1,6 +1,7 @@
 using System.IO.Enumeration;
 using System.Runtime.InteropServices;
 using Kv.Persistence.Io;
+using Kv.Persistence.Platform;
 using Kv.Persistence.Threading;
 
 namespace Kv.Persistence.Objects;
@@ -10,7 +11,7 @@ namespace Kv.Persistence.Objects;
 /// An object is written to a temporary file in the root, whose name is not valid for an object, and then renamed. Once an hour, a put deletes temporary files
 /// that have not changed for an hour. The root is never created, so that a missing volume is an error.
 /// </remarks>
-internal sealed partial class DirectoryObjectStore : IObjectStore
+internal sealed class DirectoryObjectStore : IObjectStore
 {
     /// <summary>The longest time that one file operation may take.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -176,7 +177,7 @@ internal sealed partial class DirectoryObjectStore : IObjectStore
         {
             Directory.CreateDirectory(path);
         }
-        else if (MakeDirectory(path, (int)Mode) != 0 && Marshal.GetLastPInvokeError() is var error and not AlreadyExists)
+        else if (UnixCalls.MakeDirectory(path, (int)Mode) != 0 && Marshal.GetLastPInvokeError() is var error and not AlreadyExists)
         {
             throw new IOException($"mkdir of {path} failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
         }
@@ -260,7 +261,7 @@ internal sealed partial class DirectoryObjectStore : IObjectStore
         foreach (var name in names)
         {
             call.Continue();
-            UnlessMissing(() => File.Delete(PathOf(name)));
+            UnlessMissing(() => HeldFiles.OfSystem.Retry(() => File.Delete(PathOf(name))));
         }
 
         foreach (var folder in names.SelectMany(FoldersOf).Distinct().OrderByDescending(static folder => folder.Length))
@@ -302,7 +303,4 @@ internal sealed partial class DirectoryObjectStore : IObjectStore
             return false;
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "mkdir", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int MakeDirectory(string path, int mode);
 }

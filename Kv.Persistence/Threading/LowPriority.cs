@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Kv.Persistence.Platform;
 
 namespace Kv.Persistence.Threading;
 
@@ -6,7 +6,7 @@ namespace Kv.Persistence.Threading;
 /// <remarks>
 /// Nice 19 and Linux's idle policy are too low: another busy process can starve such a thread for a second, and a garbage collection waits for it.
 /// </remarks>
-public static partial class LowPriority
+public static class LowPriority
 {
     private const int ThisThread = 0, Nice = 10;               // about a tenth of the CPU share of a thread with normal priority
 
@@ -15,10 +15,7 @@ public static partial class LowPriority
     {
         if (OperatingSystem.IsLinux())
         {
-            _ = SetPriority(ThisThread, ThisThread, Nice);     // if it is refused, the thread works as before
+            _ = LinuxCalls.SetPriority(ThisThread, ThisThread, Nice);     // if it is refused, the thread works as before
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "setpriority")]
-    private static partial int SetPriority(int which, int who, int priority);
 }

@@ -1,10 +1,10 @@
-using System.Runtime.InteropServices;
+using Kv.Persistence.Platform;
 
 namespace Kv.Persistence.Threading;
 
 /// <summary>The calling thread's CPU usage, as Linux counts it. Tests substitute their own values.</summary>
 /// <remarks>A value that the kernel refuses to report, as in some sandboxes, is zero, and no actor is throttled.</remarks>
-public partial class ThreadUsage
+public class ThreadUsage
 {
     private const int ThreadClock = 3, ThisThread = 1;         // CLOCK_THREAD_CPUTIME_ID, RUSAGE_THREAD
     private const int UsageFields = 18, InvoluntarySwitches = 17;
@@ -16,7 +16,7 @@ public partial class ThreadUsage
     public virtual TimeSpan Time()
     {
         Span<nint> time = stackalloc nint[2];                  // seconds, nanoseconds
-        return ClockGetTime(ThreadClock, time) == 0
+        return OperatingSystem.IsLinux() && LinuxCalls.ClockGetTime(ThreadClock, time) == 0
             ? new TimeSpan((time[0] * TimeSpan.TicksPerSecond) + (time[1] / TimeSpan.NanosecondsPerTick))
             : TimeSpan.Zero;
     }
@@ -26,16 +26,10 @@ public partial class ThreadUsage
     public virtual long Preemptions()
     {
         Span<nint> usage = stackalloc nint[UsageFields];
-        return GetUsage(ThisThread, usage) == 0 ? usage[InvoluntarySwitches] : 0;
+        return OperatingSystem.IsLinux() && LinuxCalls.GetUsage(ThisThread, usage) == 0 ? usage[InvoluntarySwitches] : 0;
     }
 
     /// <summary>Yields the processor to a waiting thread, which counts as a preemption.</summary>
     [Obsolete("Throttling does not use preemptions.")]
     public virtual void Yield() => Thread.Yield();
-
-    [LibraryImport("libc", EntryPoint = "clock_gettime")]
-    private static partial int ClockGetTime(int clock, Span<nint> time);
-
-    [LibraryImport("libc", EntryPoint = "getrusage")]
-    private static partial int GetUsage(int who, Span<nint> usage);
 }

@@ -71,6 +71,7 @@ spec:
             timeoutSeconds: 3
           resources:
             requests: { cpu: 250m, memory: 512Mi }
+            limits: { memory: 2Gi }                             # the member sizes itself for this: docs/operating/memory.md
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

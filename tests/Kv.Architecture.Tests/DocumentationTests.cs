@@ -88,6 +88,7 @@ public sealed partial class DocumentationTests
         var findings = new List<string>();
         foreach (var page in SourceTree.Products.Append("tests")
             .SelectMany(place => Directory.EnumerateFiles(Path.Combine(root, place), "*.md", SearchOption.AllDirectories))
+            .Select(static page => page.Replace('\\', '/'))
             .Where(static page => !page.Contains("/bin/") && !page.Contains("/obj/")))
         {
             var own = Directory.EnumerateFiles(Path.GetDirectoryName(page)!, "*.cs", SearchOption.AllDirectories).Select(Path.GetFileName).ToList();

@@ -13,6 +13,7 @@ public sealed class FolderOrderTests
     {
         ["Kv.Persistence"] =
         [
+            ["Platform"],
             ["Threading", "GarbageCollection", "Logging"],
             ["Io"],
             ["Wal", "Objects"],
@@ -52,7 +53,7 @@ public sealed class FolderOrderTests
         ["Kv.Gateway"] =
         [
             ["Common"],
-            ["Unix", "Config"],
+            ["Platform", "Config"],
             ["Logging"],
             ["Transport"],
             ["Frontend"],

@@ -85,9 +85,16 @@ public sealed class Certificates : IDisposable
             RevocationMode = X509RevocationMode.NoCheck,
         },
         ClientCertificateContext = own is var (cert, key)
-            ? SslStreamCertificateContext.Create(X509Certificate2.CreateFromPemFile(cert, key), null, offline: true)
+            ? SslStreamCertificateContext.Create(Load(cert, key), null, offline: true)
             : null,
     };
+
+    /// <summary>Loads a certificate with its key. The TLS of Windows refuses a key that was only read from PEM.</summary>
+    internal static X509Certificate2 Load(string cert, string key)
+    {
+        using var pem = X509Certificate2.CreateFromPemFile(cert, key);
+        return X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), password: null);
+    }
 
     private (string Cert, string Key) Make(string commonName, DateTimeOffset end, X509Extension[] uses, string[] names) =>
         Make(commonName, new X500DistinguishedName($"CN={commonName}"), end, uses, names);

@@ -70,7 +70,7 @@ public static partial class HoconText
     private static partial Regex Escape { get; }
 
     /// <summary>Matches the text before a backslash in a path: the value begins with a drive, or its key names a file or directory.</summary>
-    [GeneratedRegex("""(?:"[A-Za-z]:(?:[\\/][^"]*)?|\b(?:dir|directory|file|path|outputs|restore-from|to)\s*[=:]\s*\[?\s*"[^"]*)$""")]
+    [GeneratedRegex("""(?:"[A-Za-z]:(?:[\\/][^"\n]*)?|\b(?:dir|directory|file|path|outputs|restore-from|to)\s*[=:][\s\[]*(?:"[^"\n]*",\s*)*"[^"\n]*)$""")]
     private static partial Regex InPath { get; }
 
     private static void CheckSyntax(string text)

@@ -318,7 +318,7 @@ public sealed record KvSettings
             Name = name,
             Memory = memory,
             DataDir = dataDir,
-            WalDir = string.IsNullOrEmpty(walDir) ? Path.Combine(dataDir, "member", "wal") : walDir,
+            WalDir = string.IsNullOrEmpty(walDir) ? $"{dataDir.TrimEnd('/')}/member/wal" : walDir,
             AdvertiseClientUrls = Strings(config, "kv.client.advertise-urls"),
             AdvertisePeerUrls = advertised,
             ListenPeerUrls = Strings(config, "kv.peer.listen-urls"),

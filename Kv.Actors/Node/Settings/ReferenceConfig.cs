@@ -105,7 +105,7 @@ public static class ReferenceConfig
           }
         }
         {{JournalId}}.dir = {{HoconText.Quote(settings.WalDir)}}
-        {{SnapshotStoreId}}.dir = {{HoconText.Quote(Path.Combine(settings.DataDir, "member", "snap"))}}
+        {{SnapshotStoreId}}.dir = {{HoconText.Quote($"{settings.DataDir.TrimEnd('/')}/member/snap")}}
         """);
 
     /// <summary>Keeps Akka's cluster settings out of the node's own actor system, which is not part of that cluster.</summary>
@@ -240,7 +240,7 @@ public static class ReferenceConfig
           remote {
             # Every connection is untrusted at first. Members and extensions select only these paths on other members.
             untrusted-mode = on
-            trusted-selection-paths = [{{string.Join(", ", _selected.Concat(settings.ExtensionPaths).Select(Quote))}}]
+            trusted-selection-paths = [{{string.Join(", ", _selected.Concat(settings.ExtensionPaths).Select(HoconText.Quote))}}]
           }
         }
         """);

@@ -71,7 +71,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <summary>Whether the directory has a format file, which etcd's directory lacks until it is taken over.</summary>
     public bool CanRaiseFormat => files.Disk.FileExists($"{MemberFolder}/{DataLayout.Format}");
 
-    private string MemberFolder => files.Path[..Math.Max(0, files.Path.LastIndexOf('/'))];
+    private string MemberFolder => files.Path[..Math.Max(0, files.Path.LastIndexOfAny(['/', Path.DirectorySeparatorChar]))];
 
     /// <summary>Finds the segments that an earlier root of the same store was saved to or loaded from.</summary>
     public SavedSegments? Find(MvccRoot root) => _saved.TryGetValue(root.Removals, out var saved) ? saved : null;

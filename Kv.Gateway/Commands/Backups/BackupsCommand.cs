@@ -168,7 +168,7 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
             var state = await restore.RebuildAsync(disk, scratch, cancel).ConfigureAwait(false);
             var partial = Path.Join(scratch, "export.part");
             state.Export(disk, partial, cancel);
-            File.Move(partial, file, overwrite: false);
+            PhysicalDisk.RenameToNew(partial, file);
             disk.SyncDirectory(parent);
             var count = BackupsText.Count(state.Root.Kv.Stats.Keys, "key");
             Print([.. restore.Warnings, $"exported {restore.Position} of {restore.Backup.Path} to {arguments.Export}: {count}"]);

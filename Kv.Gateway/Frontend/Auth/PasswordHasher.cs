@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using Kv.Actors.Auth;
-using Kv.Gateway.Unix;
+using Kv.Gateway.Platform;
 using Bcrypt = BCrypt.Net.BCrypt;
 
 namespace Kv.Gateway.Auth;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Kv.Gateway.Config;
+using Kv.Gateway.Platform;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Kv.Gateway.Kestrel;
@@ -75,18 +76,7 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
         var socket = DualStack.CreateSocket(address, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            // .NET's ReuseAddress option cannot set just one of the two.
-            var (level, port, reuse) = OperatingSystem.IsLinux() ? (1, 15, 2) : (0xffff, 0x200, 4);
-            if (ReusesPort)
-            {
-                socket.SetRawSocketOption(level, port, BitConverter.GetBytes(1));
-            }
-
-            if (ReusesAddress)
-            {
-                socket.SetRawSocketOption(level, reuse, BitConverter.GetBytes(1));
-            }
-
+            SocketReuse.Allow(socket, ReusesPort, ReusesAddress);
             socket.Bind(address);
             return socket;
         }

@@ -1,5 +1,3 @@
-using Kv.Actors.Settings;
-
 extern alias server;
 
 using Akka.Actor;
@@ -14,6 +12,7 @@ using Kv.Testing.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Xunit;
+using HoconText = server::Kv.Actors.Settings.HoconText;
 using KvNodeReadJournal = server::Kv.Actors.Extensions.KvNodeReadJournal;
 using static Kv.Actors.Tests.Events.PersistenceSpec;
 

@@ -9,8 +9,8 @@ internal sealed record CommandRun(int ExitCode, string Output, string Error, Con
 {
     public static async Task<CommandRun> OfAsync(params string[] commandLine)
     {
-        using var output = new StringWriter();
-        using var error = new StringWriter();
+        using var output = new StringWriter { NewLine = "\n" };
+        using var error = new StringWriter { NewLine = "\n" };
         ConfigResult? serverAction = null;
         var context = new CommandContext(output, error, new Dictionary<string, string>(), TimeProvider.System)
         {

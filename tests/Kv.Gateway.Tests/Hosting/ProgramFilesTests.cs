@@ -1,4 +1,5 @@
 using Kv.Gateway.Hosting;
+using Kv.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -26,6 +27,7 @@ public sealed class ProgramFilesTests : IDisposable
     }
 
     [Fact]
+    [OnlyOn(Systems.Unix)]
     public void A_replaced_file_is_reported_once()
     {
         using var files = Watch();

@@ -1,5 +1,6 @@
 using Kv.Gateway.Config;
 using Kv.Gateway.Logging;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Logging;
@@ -19,13 +20,13 @@ public sealed class AppendingFileTests : IDisposable
         File.WriteAllText(_path, "earlier run\n");
         using var log = LogSink.Open(_path, rotates ? new LogRotation(1, 0, 0, HasLocalTime: false, Compresses: false) : null);
         log.Write("first\n"u8);
-        Assert.Equal("earlier run\nfirst\n", File.ReadAllText(_path));
+        Assert.Equal("earlier run\nfirst\n", SharedFile.ReadAllText(_path));
 
         using var other = new FileStream(_path, FileMode.Truncate, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0);
         log.Write("second\n"u8);
         other.Seek(0, SeekOrigin.End);
         other.Write("other\n"u8);
         log.Write("third\n"u8);
-        Assert.Equal("second\nother\nthird\n", File.ReadAllText(_path));
+        Assert.Equal("second\nother\nthird\n", SharedFile.ReadAllText(_path));
     }
 }

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using Kv.Gateway.Config;
 using Kv.Gateway.Logging;
+using Kv.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -35,7 +36,7 @@ public sealed class RotatingFileTests : IDisposable
         Assert.Equal(
             [$"etcd-2026-01-02T06-04-05.678.log{gz}", $"etcd-2026-01-02T07-04-05.678.log{gz}", "etcd-notes.log", "etcd.log"],
             Directory.GetFiles(_folder).Select(Path.GetFileName).Order(StringComparer.Ordinal));
-        Assert.StartsWith("44", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.StartsWith("44", SharedFile.ReadAllText(path), StringComparison.Ordinal);
         Assert.StartsWith("33", Read(Path.Combine(_folder, $"etcd-2026-01-02T07-04-05.678.log{gz}")), StringComparison.Ordinal);
     }
 
@@ -53,7 +54,7 @@ public sealed class RotatingFileTests : IDisposable
         Directory.CreateDirectory(Path.Combine(_folder, "a-2026-01-02T03-04-06.678.log", "in the way"));
         _clock.Advance(TimeSpan.FromSeconds(1));
         Assert.Throws<IOException>(() => file.Write("kept\n"u8));
-        Assert.EndsWith("kept\n", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.EndsWith("kept\n", SharedFile.ReadAllText(path), StringComparison.Ordinal);
     }
 
     private static string Read(string path)

@@ -72,7 +72,7 @@ public sealed class StartTests : IDisposable
     }
 
     [Fact]
-    public void The_owner_of_a_directory_is_reported_by_name() => Assert.Equal("root", Unix.FileOwner.Find("/"));
+    public void The_owner_of_a_directory_is_reported_by_name() => Assert.Equal("root", Gateway.Platform.FileOwner.Find("/"));
 
     [Theory]
     [InlineData("unix://kv.sock")]

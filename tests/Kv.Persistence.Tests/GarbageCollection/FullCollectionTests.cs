@@ -1,4 +1,5 @@
 using Kv.Persistence.GarbageCollection;
+using Kv.Testing;
 
 namespace Kv.Persistence.Tests.GarbageCollection;
 
@@ -7,6 +8,7 @@ namespace Kv.Persistence.Tests.GarbageCollection;
 public class FullCollectionTests
 {
     [Fact]
+    [OnlyOn(Systems.Linux)]
     public void Unreachable_objects_are_collected_and_every_thread_runs_on_all_processors_afterwards()
     {
         GC.Collect();                                          // waits for a background collection of earlier tests

@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Kv.Persistence.Io;
+using Kv.Testing;
 
 namespace Kv.Persistence.Tests.Io;
 
@@ -12,6 +14,8 @@ public sealed partial class PhysicalDiskTests : IDisposable
 
     /// <summary>Changing the mode after creation would leave a window in which another user could open the file.</summary>
     [Fact]
+    [OnlyOn(Systems.Linux)]
+    [SupportedOSPlatform("linux")]
     public async Task A_new_file_is_private_from_its_creation()
     {
         var changes = new List<string>();
@@ -31,11 +35,7 @@ public sealed partial class PhysicalDiskTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_directory, "last"), "");
         await hasSeenAll.Task.WaitAsync(TimeSpan.FromMinutes(1));
 
-        if (!OperatingSystem.IsWindows())
-        {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
-        }
-
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
         Assert.DoesNotContain("private", changes);
     }
 
@@ -56,6 +56,8 @@ public sealed partial class PhysicalDiskTests : IDisposable
     }
 
     [Fact]
+    [OnlyOn(Systems.Linux)]
+    [SupportedOSPlatform("linux")]
     public async Task A_large_removed_file_frees_its_blocks()
     {
         var (path, _) = Create(LargeFile);
@@ -71,6 +73,8 @@ public sealed partial class PhysicalDiskTests : IDisposable
     }
 
     [Fact]
+    [OnlyOn(Systems.Linux)]
+    [SupportedOSPlatform("linux")]
     public async Task A_hard_link_to_a_large_removed_file_keeps_its_content()
     {
         var (path, content) = Create(LargeFile);
@@ -81,6 +85,36 @@ public sealed partial class PhysicalDiskTests : IDisposable
         await RemovedFiles.Freed;
 
         Assert.Equal(content, await File.ReadAllBytesAsync(backup, TestContext.Current.CancellationToken));
+    }
+
+    [Fact]
+    public void An_open_file_can_be_replaced_and_stays_readable()
+    {
+        var (path, _) = Create(10);
+        using var reader = PhysicalDisk.Instance.Open(path, DiskOpen.Read);
+        File.WriteAllText($"{path}.new", "new");
+
+        PhysicalDisk.Instance.Rename($"{path}.new", path);
+
+        Assert.Equal("new", File.ReadAllText(path));
+        Assert.Equal(10, reader.Read(new byte[11], 0));
+        Assert.Equal(["file"], PhysicalDisk.Instance.List(_directory));
+    }
+
+    [Theory]
+    [InlineData("file")]
+    [InlineData("target")]
+    public void A_rename_succeeds_although_a_scanner_holds_one_of_its_files_for_a_while(string held)
+    {
+        var (path, content) = Create(10);
+        var target = Path.Combine(_directory, "target");
+        File.WriteAllText(target, "old");
+        using var scanner = File.OpenRead(Path.Combine(_directory, held));
+        using var release = new Timer(_ => scanner.Dispose(), null, dueTime: 500, Timeout.Infinite);
+
+        PhysicalDisk.Instance.Rename(path, target);
+
+        Assert.Equal(content, File.ReadAllBytes(target));
     }
 
     [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]

@@ -6,7 +6,6 @@ using Kv.Testing;
 
 namespace Kv.Persistence.Tests.Objects;
 
-[UnsupportedOSPlatform("windows")]
 public sealed class DirectoryObjectStoreTests : ObjectStoreSpec, IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("kv-objects-").FullName;
@@ -14,6 +13,8 @@ public sealed class DirectoryObjectStoreTests : ObjectStoreSpec, IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [Fact]
+    [OnlyOn(Systems.Unix)]
+    [UnsupportedOSPlatform("windows")]
     public async Task Only_the_owner_can_read_files_and_folders()
     {
         using var store = Open(_root + "/");
@@ -65,6 +66,7 @@ public sealed class DirectoryObjectStoreTests : ObjectStoreSpec, IDisposable
     }
 
     [Fact]
+    [OnlyOn(Systems.Unix)]
     public async Task A_delete_removes_empty_folders_but_not_the_root_or_a_link()
     {
         using var store = Open(_root);
@@ -98,6 +100,7 @@ public sealed class DirectoryObjectStoreTests : ObjectStoreSpec, IDisposable
     }
 
     [Fact]
+    [OnlyOn(Systems.Unix)]
     public async Task A_listing_does_not_read_folders_before_its_start()
     {
         using var store = Open(_root);
@@ -132,6 +135,7 @@ public sealed class DirectoryObjectStoreTests : ObjectStoreSpec, IDisposable
     [InlineData(116, 70, typeof(StoreUnavailableException))]   // ESTALE
     [InlineData(110, 60, typeof(StoreUnavailableException))]   // ETIMEDOUT
     [InlineData(30, 30, typeof(IOException))]                  // EROFS
+    [OnlyOn(Systems.Unix)]
     public async Task Only_the_errors_of_a_network_file_system_are_outages(int errorOnLinux, int errorOnBsd, Type expected)
     {
         using var store = Open(_root);

@@ -5,6 +5,7 @@ using Xunit;
 
 namespace Kv.Testing.Tests.Network;
 
+[OnlyOn(Systems.Linux)]
 public sealed class SocketOwnerTests
 {
     /// <summary>Go connects from an IPv4 socket, and .NET from a dual-mode one.</summary>

@@ -51,14 +51,14 @@ internal sealed class TimelineChoice
     /// <summary>Splits a location into that of the store and the timeline that its last part names, if it does.</summary>
     public static (string Store, TimelineName? Timeline) Split(string location)
     {
-        var path = location.TrimEnd('/');
-        var slash = path.LastIndexOf('/');
+        var path = location.TrimEnd('/', Path.DirectorySeparatorChar);
+        var slash = path.LastIndexOfAny(['/', Path.DirectorySeparatorChar]);
         if (TimelineName.TryParse(path[(slash + 1)..]) is not { } name)
         {
             return (location, null);
         }
 
-        var parent = slash < 0 ? "." : path[..Math.Max(1, slash)];
+        var parent = slash < 0 ? "." : path[..Math.Max(Path.GetPathRoot(path.AsSpan()).Length, slash)];
         return (parent, name);
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Kv.Gateway.Platform;
 
 namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
 

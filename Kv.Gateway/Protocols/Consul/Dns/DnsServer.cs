@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Kv.Actors.Model;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;
+using Kv.Gateway.Platform;
 
 namespace Kv.Gateway.Consul.Dns;
 

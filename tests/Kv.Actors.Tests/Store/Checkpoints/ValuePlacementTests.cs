@@ -108,7 +108,7 @@ public sealed class ValuePlacementTests
         Assert.Empty(_failures);
         Assert.InRange(InMemory().Bytes, 1, Some + 20_000);
         Assert.Null(Store.Root.Get(Key(unlogged))!.InFile);
-        Assert.Equal("/wal", Path.GetDirectoryName(Store.Root.Get(Key(unlogged + 1))!.InFile?.Path));
+        Assert.Matches("^/wal/[^/]+$", Store.Root.Get(Key(unlogged + 1))!.InFile?.Path);
         foreach (var name in _disk.List("/wal"))
         {
             _disk.Delete($"/wal/{name}");                      // as a checkpoint does

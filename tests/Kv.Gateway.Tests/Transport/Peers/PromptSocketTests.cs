@@ -10,6 +10,7 @@ public sealed class PromptSocketTests
 {
     /// <summary>This relies on a setter that .NET does not guarantee. Without it members still work but are slower, which would go unnoticed.</summary>
     [Fact]
+    [OnlyOn(Systems.Unix)]
     public async Task Received_data_is_handled_without_a_pool_thread()
     {
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

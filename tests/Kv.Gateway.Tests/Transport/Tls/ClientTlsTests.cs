@@ -76,7 +76,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
     public async Task Unusual_headers_are_answered_as_without_TLS()
     {
         var (cert, key) = host.Known.Make("odd");
-        using var certificate = X509Certificate2.CreateFromPemFile(cert, key);
+        using var certificate = Certificates.Load(cert, key);
         using var connection = await ConnectAsync(host.Endpoint, certificate);
         byte[] Head(byte[] more) =>
             [0x83, 0x87, .. Field(":path", "/etcdserverpb.KV/Range"), .. more, .. Field("content-type", "application/grpc"), .. Field("te", "trailers")];

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Kv.Testing;
 
@@ -16,7 +15,7 @@ internal sealed class OneAnswerServer : IDisposable
 
     public OneAnswerServer((string Cert, string Key) files)
     {
-        _certificate = SslStreamCertificateContext.Create(X509Certificate2.CreateFromPemFile(files.Cert, files.Key), null, offline: true);
+        _certificate = SslStreamCertificateContext.Create(Certificates.Load(files.Cert, files.Key), null, offline: true);
         _listener.Start();
     }
 

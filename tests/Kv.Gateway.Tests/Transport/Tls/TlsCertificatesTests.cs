@@ -185,6 +185,7 @@ public sealed class TlsCertificatesTests : IDisposable
 
     /// <summary>The files are symbolic links through one directory link, and a renewal changes that link.</summary>
     [Fact]
+    [OnlyOn(Systems.Unix)]
     public void A_certificate_is_renewed_as_kubernetes_renews_secrets()
     {
         var folder = Path.Combine(_known.Folder, "secret");

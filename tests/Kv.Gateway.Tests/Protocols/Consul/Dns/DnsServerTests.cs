@@ -186,6 +186,7 @@ public sealed class DnsServerTests : IAsyncLifetime
 
     /// <summary>The server's clock stands still, so no connection ends at its idle timeout.</summary>
     [Fact]
+    [OnlyOn(Systems.Linux)]
     public async Task A_client_that_leaks_connections_is_refused_and_another_is_served()
     {
         var responder = new DnsResponder(new FixedNames(), "consul", "dc1", isForwarding: false, TimeProvider.System);

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Security.Cryptography.X509Certificates;
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Health;
 using Kv.Gateway.Consul.Catalog;
@@ -133,7 +132,7 @@ public sealed class GoClientRulesTests(GoClientRulesTests.Target target) : IClas
         {
             using var authority = new Certificates();
             var files = authority.Make("target", "localhost");
-            var certificate = X509Certificate2.CreateFromPemFile(files.Cert, files.Key);
+            var certificate = Certificates.Load(files.Cert, files.Key);
             var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
             builder.WebHost.UseKestrel(options =>
             {

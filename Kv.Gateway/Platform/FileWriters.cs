@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Kv.Gateway.Commands.ImportZooKeeper.Files;
+namespace Kv.Gateway.Platform;
 
 /// <summary>Finds a process that has a file open for writing. ZooKeeper locks nothing, but keeps its newest log open even while it is idle.</summary>
 internal static class FileWriters

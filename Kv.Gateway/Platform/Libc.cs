@@ -1,10 +1,12 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
-namespace Kv.Gateway.Unix;
+namespace Kv.Gateway.Platform;
 
 /// <summary>Calls to the C library that .NET has no equivalent for: default actions of signals, and file descriptors.</summary>
 /// <remarks>The constants are for Linux. The signal numbers <see cref="Interrupt"/> to <see cref="Terminate"/> are the same on every Unix.</remarks>
+[UnsupportedOSPlatform("windows")]
 internal static partial class Libc
 {
     /// <summary>SIGINT.</summary>
@@ -55,16 +57,8 @@ internal static partial class Libc
         EndWith(0);
     }
 
-    /// <summary>Ends this process with an exit code, at once. Works on Windows too.</summary>
-    public static void EndWith(int exitCode)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            Environment.Exit(exitCode);
-        }
-
-        Exit(exitCode);
-    }
+    /// <summary>Ends this process with an exit code, at once.</summary>
+    public static void EndWith(int exitCode) => Exit(exitCode);
 
     /// <summary>Whether a descriptor is a socket.</summary>
     public static bool IsSocket(int descriptor)
@@ -76,6 +70,7 @@ internal static partial class Libc
 
     /// <summary>Makes every write to an open file go to its current end (<c>O_APPEND</c>). Linux only.</summary>
     /// <returns>Whether the file accepted the flag.</returns>
+    [SupportedOSPlatform("linux")]
     public static bool TrySetAppend(SafeFileHandle file) =>
         Control(file, GetStatusFlags, 0) is var flags and >= 0 && Control(file, SetStatusFlags, flags | Append) == 0;
 
@@ -103,6 +98,7 @@ internal static partial class Libc
     }
 
     /// <summary>Gives the calling thread (on Linux only that one) the lowest priority of ordinary threads; see nice(2).</summary>
+    [SupportedOSPlatform("linux")]
     public static void LowerPriority() => _ = Nice(19);
 
     /// <summary>Returns the effective user id. In a container the user may have no name.</summary>

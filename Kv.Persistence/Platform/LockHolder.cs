@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Kv.Persistence.Io;
+namespace Kv.Persistence.Platform;
 
 /// <summary>Finds the process that has locked a file, as far as Linux reveals it to this process.</summary>
 /// <remarks><code>

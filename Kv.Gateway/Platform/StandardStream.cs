@@ -1,7 +1,8 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
-namespace Kv.Gateway.Unix;
+namespace Kv.Gateway.Platform;
 
 /// <summary>Unbuffered standard output or standard error.</summary>
 /// <remarks>
@@ -27,7 +28,7 @@ internal sealed class StandardStream : SequentialStream
     public static Stream Error(bool isLog = false) => OperatingSystem.IsWindows() ? Console.OpenStandardError() : Open(2, isLog);
 
     /// <summary>Creates a text writer for a standard stream that flushes after each call.</summary>
-    public static TextWriter Text(Stream stream) => new StreamWriter(stream) { AutoFlush = true };
+    public static TextWriter Text(Stream stream) => new StreamWriter(stream) { AutoFlush = true, NewLine = "\n" };
 
     /// <inheritdoc/>
     public override bool CanRead => false;
@@ -37,6 +38,7 @@ internal sealed class StandardStream : SequentialStream
 
     /// <inheritdoc/>
     /// <exception cref="IOException">The bytes cannot be written: a full disk under a file, for instance.</exception>
+    [UnsupportedOSPlatform("windows")]
     public override unsafe void Write(ReadOnlySpan<byte> buffer)
     {
         fixed (byte* bytes = buffer)
@@ -68,6 +70,7 @@ internal sealed class StandardStream : SequentialStream
     }
 
     /// <inheritdoc/>
+    [UnsupportedOSPlatform("windows")]
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
     /// <inheritdoc/>
@@ -79,5 +82,6 @@ internal sealed class StandardStream : SequentialStream
     /// <inheritdoc/>
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
+    [UnsupportedOSPlatform("windows")]
     private static Stream Open(int descriptor, bool isLog) => Libc.IsInherited(descriptor) ? new StandardStream(descriptor, isLog) : Null;
 }

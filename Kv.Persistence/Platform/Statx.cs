@@ -1,16 +1,18 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
-namespace Kv.Persistence.Io;
+namespace Kv.Persistence.Platform;
 
-/// <summary>Reads file metadata that Linux has but .NET does not expose: the link count, inode number, device and birth time.</summary>
+/// <summary>Reads file metadata that Linux has but .NET does not expose: the link count, owner, inode number, device and birth time.</summary>
+[SupportedOSPlatform("linux")]
 internal static partial class Statx
 {
     private const int CurrentFolder = -100, EmptyPath = 0x1000;  // AT_FDCWD, AT_EMPTY_PATH
     private const int Bytes = 256;                              // of struct statx, which is the same on every processor
-    private const uint NamesWanted = 4, InodeWanted = 0x100, BirthWanted = 0x800;
-    private const int NamesAt = 16, InodeAt = 32, BirthAt = 80, DeviceAt = 136;
+    private const uint NamesWanted = 4, OwnerWanted = 8, InodeWanted = 0x100, BirthWanted = 0x800;
+    private const int NamesAt = 16, OwnerAt = 20, InodeAt = 32, BirthAt = 80, DeviceAt = 136;
 
     /// <summary>Returns the link count of an open file; -1 if the system does not report it.</summary>
     public static long CountNames(SafeFileHandle file)
@@ -51,6 +53,13 @@ internal static partial class Statx
                 BinaryPrimitives.ReadUInt32LittleEndian(found[DeviceAt..]), BinaryPrimitives.ReadUInt32LittleEndian(found[(DeviceAt + 4)..]),
                 BinaryPrimitives.ReadUInt64LittleEndian(found[InodeAt..]))
             : default;
+    }
+
+    /// <summary>Reads the user id of a file's owner; null if the system does not report it.</summary>
+    public static uint? ReadOwner(string path)
+    {
+        Span<byte> found = stackalloc byte[Bytes];
+        return Read(path, OwnerWanted, found) ? BinaryPrimitives.ReadUInt32LittleEndian(found[OwnerAt..]) : null;
     }
 
     private static bool Read(string path, uint wanted, Span<byte> found)

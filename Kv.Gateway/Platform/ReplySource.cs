@@ -1,8 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
-namespace Kv.Gateway.Consul.Dns;
+namespace Kv.Gateway.Platform;
 
 /// <summary>Sends a UDP reply from the address at which the query arrived, because clients drop a reply from any other address.</summary>
 /// <remarks>
@@ -24,7 +25,7 @@ internal static partial class ReplySource
     /// <exception cref="SocketException">The packet cannot be sent.</exception>
     public static unsafe void Send(Socket socket, ReadOnlySpan<byte> reply, SocketAddress client, IPAddress? source)
     {
-        if (source is null)
+        if (source is null || !OperatingSystem.IsLinux())
         {
             socket.SendTo(reply, SocketFlags.None, client);
             return;
@@ -54,6 +55,7 @@ internal static partial class ReplySource
         }
     }
 
+    [SupportedOSPlatform("linux")]
     [LibraryImport("libc", EntryPoint = "sendmsg")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static unsafe partial nint SendMessage(SafeHandle socket, Message* message, int flags);
