@@ -33,7 +33,7 @@ public sealed record KvTestClusterOptions
     /// <summary>The time from the end of a silent node's lease to its eviction. Null keeps the application's <c>kv.akka.down-after</c>.</summary>
     public TimeSpan? DownAfter { get; init; }
 
-    /// <summary>Settings of the store, as for <see cref="KvTestServer.StartAsync"/>.</summary>
+    /// <summary>Settings of the store, as for <see cref="KvTestServer.StartAsync(string)"/>.</summary>
     public string StoreHocon { get; init; } = "";
 
     /// <summary>The longest wait for the cluster to settle, or for an answer. Only failing tests wait this long.</summary>
