@@ -133,6 +133,11 @@ public sealed class LeaseClient
             {
                 batch.Ended.Add(lease);
             }
+            else if (renewal == Renewal.ClearCheckpoint && mayDefer)
+            {
+                _ = RenewAsync(lease).AsTask();                // it waits for the store; the caller asks again for the result
+                batch.Deferred.Add(lease);
+            }
             else if (renewal != Renewal.Renewed)
             {
                 asked.Add(RenewAsync(lease).AsTask());         // together, because each may wait for a commit that clears its checkpoint

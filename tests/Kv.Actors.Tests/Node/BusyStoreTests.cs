@@ -1,6 +1,7 @@
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
 using Kv.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
@@ -43,6 +44,24 @@ public sealed class BusyStoreTests
     }
 
     [Fact]
+    public async Task A_batch_does_not_wait_for_the_store_to_clear_the_checkpoint_of_a_lease()
+    {
+        await using var cluster = await StartAsync("kv.lease.checkpoint = true");
+        var leader = cluster[await cluster.LeaderAsync()];
+        var checkpoint = new LeaseCheckpointRequest { Checkpoints = { new LeaseCheckpoint { ID = _other.Value, RemainingTTL = Ttl - 1 } } };
+        Assert.Equal(KvError.None, (await leader.ProposeAsync<LeaseCheckpointResponse>(new InternalRaftRequest { LeaseCheckpoint = checkpoint })).Error);
+        await Eventually.HoldsAsync(() => leader.Leases.Lessor.Renew(_other, out _) == Renewal.ClearCheckpoint);
+        using (var busy = new BusyStores([leader]))
+        {
+            await busy.BeginAsync(leader);
+            var batch = await leader.RenewLeasesAsync([_other, _kept]).WaitAsync(TestCluster.Patience);
+            Assert.Equal([_other], batch.Value?.Deferred);
+        }
+
+        await Eventually.HoldsAsync(() => leader.Leases.Lessor.Renew(_other, out _) == Renewal.Renewed);
+    }
+
+    [Fact]
     public async Task A_renewal_waits_for_the_store_if_a_follower_has_revoked_or_granted_its_lease()
     {
         await using var cluster = await StartAsync();
@@ -77,9 +96,9 @@ public sealed class BusyStoreTests
     }
 
     /// <summary>Starts three members with two leases. A new leader renews nothing until its store is free, so the leader must outlast a busy machine.</summary>
-    private static async Task<TestCluster> StartAsync()
+    private static async Task<TestCluster> StartAsync(string hocon = "")
     {
-        var cluster = await TestCluster.BootstrapAsync(hocon: "kv.raft.election-timeout = 4s", names: ["a", "b", "c"]);
+        var cluster = await TestCluster.BootstrapAsync(hocon: $"kv.raft.election-timeout = 4s\n{hocon}", names: ["a", "b", "c"]);
         var leader = cluster[await cluster.LeaderAsync()];
         Assert.Equal(KvError.None, (await leader.ProposeAsync<LeaseGrantResponse>(Grant(_kept.Value, Ttl))).Error);
         Assert.Equal(KvError.None, (await leader.ProposeAsync<LeaseGrantResponse>(Grant(_other.Value, Ttl))).Error);

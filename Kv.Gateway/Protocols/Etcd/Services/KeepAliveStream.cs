@@ -8,23 +8,28 @@ namespace Kv.Gateway.Services;
 /// <summary>Runs the renewals of one stream at once, so that a lease that waits for the store does not make the others expire.</summary>
 /// <remarks>
 /// Responses keep the order of the requests, unless one has been ready for <see cref="OrderTimeout"/>: a client gives a lease up if it gets no response
-/// within the TTL. If all places are taken by such renewals, the stream goes on one request at a time, and parks those that would wait too.
+/// within the TTL. If all places are taken by such renewals, further requests are parked. The leader renews their leases in batches, and their
+/// responses are fetched in two queues, so that none is behind one that waits for the store.
 /// </remarks>
 /// <param name="renew">Renews a lease. An exception ends the stream after the earlier responses.</param>
-/// <param name="mustWait">Returns at once whether the renewal of a lease would wait for the store.</param>
-[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no handle, and renewals may outlive a failed stream.")]
+/// <param name="mustWait">Renews a lease if that needs no wait for the store, and otherwise returns true.</param>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphores have no handle, and renewals may outlive a failed stream.")]
 internal sealed class KeepAliveStream(
     Func<long, ValueTask<LeaseKeepAliveResponse>> renew, Func<long, ValueTask<bool>> mustWait, IAsyncStreamWriter<LeaseKeepAliveResponse> responses,
     RenewalPlaces places, TimeProvider clock)
 {
     public static readonly TimeSpan OrderTimeout = TimeSpan.FromMilliseconds(500);
 
+    private const int ReadyCalls = 8;
+
     private readonly SemaphoreSlim _writer = new(1);
     private readonly List<Task> _answers = [];
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _parkedAnswered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ExceptionDispatchInfo? _failure;
-    private Task _lastParked = Task.CompletedTask;
-    private int _parked;
+    private SemaphoreSlim? _readyQueue;
+    private SemaphoreSlim? _waitingQueue;
+    private int _parked;                                       // one less once the requests have ended
     private bool _isStalled;
 
     /// <summary>Answers the requests until they end. No response is written after it has returned.</summary>
@@ -40,10 +45,11 @@ internal sealed class KeepAliveStream(
         }
         finally
         {
+            CountDownParked();
+
             // After a failure the client must reconnect at once, to renew its other leases. So only a write in progress is awaited.
-            await Task.WhenAny(Task.WhenAll([.. _answers, _lastParked]), _failed.Task).ConfigureAwait(false);
-            await _writer.WaitAsync().ConfigureAwait(false);
-            _writer.Release();
+            await Task.WhenAny(Task.WhenAll([.. _answers, _parkedAnswered.Task]), _failed.Task).ConfigureAwait(false);
+            await WaitForWriteAsync().ConfigureAwait(false);
             _failure?.Throw();
         }
     }
@@ -53,15 +59,16 @@ internal sealed class KeepAliveStream(
         if (await TryTakePlaceAsync().ConfigureAwait(false))
         {
             var isAhead = _answers.Count > 0;
-            _answers.Add(AnswerAsync(lease, isAhead ? _answers[^1] : Task.CompletedTask, isAhead, reading));
+            var renewal = RenewInOrderAsync(lease, isAhead ? _answers[^1] : Task.CompletedTask);
+            _answers.Add(AnswerAsync(renewal, isAhead ? places.Running : null, reading));
+            return;
         }
-        else if (await mustWait(lease).ConfigureAwait(false) && places.Parked.TryTake(Volatile.Read(ref _parked)))
+
+        await WaitForWriteAsync().ConfigureAwait(false);       // a client that does not read must not take places
+        var hasPlace = places.Parked.TryTake(Volatile.Read(ref _parked));
+        var answer = AnswerParkedAsync(lease, hasPlace, reading);
+        if (!hasPlace)
         {
-            _lastParked = AnswerParkedAsync(lease, _lastParked, reading);
-        }
-        else
-        {
-            var answer = AnswerAsync(lease, Task.CompletedTask, isAhead: false, reading);
             await Task.WhenAny(answer, _failed.Task).ConfigureAwait(false);
         }
     }
@@ -90,24 +97,26 @@ internal sealed class KeepAliveStream(
         }
     }
 
-    private async Task AnswerParkedAsync(long lease, Task previous, CancellationTokenSource reading)
+    private async Task AnswerParkedAsync(long lease, bool hasPlace, CancellationTokenSource reading)
     {
         Interlocked.Increment(ref _parked);
-        await previous.ConfigureAwait(false);
-        if (_failure is null)
-        {
-            await AnswerAsync(lease, previous, isAhead: false, reading).ConfigureAwait(false);
-        }
-
-        Interlocked.Decrement(ref _parked);
-        places.Parked.Release();
+        await AnswerAsync(RenewParkedAsync(lease), hasPlace ? places.Parked : null, reading).ConfigureAwait(false);
+        CountDownParked();
     }
 
-    private async Task AnswerAsync(long lease, Task previous, bool isAhead, CancellationTokenSource reading)
+    private void CountDownParked()
+    {
+        if (Interlocked.Decrement(ref _parked) < 0)
+        {
+            _parkedAnswered.SetResult();
+        }
+    }
+
+    private async Task AnswerAsync(ValueTask<LeaseKeepAliveResponse> renewal, RenewalPlaces.Pool? place, CancellationTokenSource reading)
     {
         try
         {
-            var response = await RenewInOrderAsync(lease, previous).ConfigureAwait(false);
+            var response = await renewal.ConfigureAwait(false);
             await WriteAsync(response).ConfigureAwait(false);
         }
         catch (Exception failure)
@@ -120,10 +129,7 @@ internal sealed class KeepAliveStream(
         }
         finally
         {
-            if (isAhead)
-            {
-                places.Running.Release();
-            }
+            place?.Release();
         }
     }
 
@@ -137,6 +143,29 @@ internal sealed class KeepAliveStream(
         {
             await previous.WaitAsync(OrderTimeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private async ValueTask<LeaseKeepAliveResponse> RenewParkedAsync(long lease)
+    {
+        _readyQueue ??= new SemaphoreSlim(ReadyCalls);
+        _waitingQueue ??= new SemaphoreSlim(1);
+        var queue = await mustWait(lease).ConfigureAwait(false) ? _waitingQueue : _readyQueue;
+        await queue.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            // Not the failure itself, whose stack trace would grow with each parked renewal.
+            return _failure is null ? await renew(lease).ConfigureAwait(false) : throw new OperationCanceledException();
+        }
+        finally
+        {
+            queue.Release();
+        }
+    }
+
+    private async Task WaitForWriteAsync()
+    {
+        await _writer.WaitAsync().ConfigureAwait(false);
+        _writer.Release();
     }
 
     private async Task WriteAsync(LeaseKeepAliveResponse response)

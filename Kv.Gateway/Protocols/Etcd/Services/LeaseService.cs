@@ -19,6 +19,8 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
     /// <summary>A small part of the calls that a leader accepts: it has several followers, and they repeat a call that waits.</summary>
     private readonly RenewalPlaces _places = new(node.Settings.Peers.MaxCalls / 40);
 
+    private readonly RenewalBatcher _batcher = new(node.RenewLeasesAsync);
+
     /// <inheritdoc/>
     public override Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
@@ -151,12 +153,12 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
     private ValueTask CheckRenewalAsync(long id, ServerCallContext context) =>
         CheckKeysAsync(context, new LeaseId(id), static (access, leases, lease) => access.CanWriteAll(leases.KeysOf(lease)));
 
-    /// <summary>Asks the leader with a batch, which renews a lease only if that needs no wait. An expired lease waits for its revocation.</summary>
     private async ValueTask<bool> MustWaitAsync(long id, ServerCallContext context)
     {
         await CheckRenewalAsync(id, context).ConfigureAwait(false);
-        var batch = await node.RenewLeasesAsync([new LeaseId(id)]).ConfigureAwait(false);
-        return batch.Ok && batch.Value is not { Deferred: [], Ended: [] };
+        var lease = new LeaseId(id);
+        var waiting = await _batcher.AddAsync(lease).ConfigureAwait(false);
+        return waiting.Contains(lease);
     }
 
     private async ValueTask<LeaseKeepAliveResponse> RenewAsync(long id, ServerCallContext context)

@@ -6,7 +6,7 @@ internal sealed class RenewalPlaces(int running)
 {
     public Pool Running { get; } = new(running);
 
-    /// <summary>A parked renewal takes little memory, and no call to the leader.</summary>
+    /// <summary>A parked renewal takes little memory, and shares its call to the leader.</summary>
     public Pool Parked { get; } = new(40_000);
 
     internal sealed class Pool(int limit)

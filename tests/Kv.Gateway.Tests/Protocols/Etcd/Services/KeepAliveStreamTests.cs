@@ -56,6 +56,20 @@ public sealed class KeepAliveStreamTests
     }
 
     [Fact]
+    public async Task A_parked_renewal_does_not_wait_for_the_round_trip_of_the_one_before()
+    {
+        var roundTrip = new TaskCompletionSource<bool>();
+        var running = RunAsync(limit: 0, mustWait: lease => lease == 2 ? new(roundTrip.Task) : new(false));
+        _clock.Advance(KeepAliveStream.OrderTimeout);
+        Assert.Equal("3", await _client.ReadAsync(1));
+        _client.HalfClosed.SetResult(false);
+        _first.SetResult();
+        roundTrip.SetResult(true);
+        await running;
+        Assert.Matches("1 2|2 1", await _client.ReadAsync(2));
+    }
+
+    [Fact]
     public async Task A_failed_renewal_ends_the_stream_while_others_wait_and_the_client_sends_nothing()
     {
         _others = new TaskCompletionSource().Task;
@@ -65,10 +79,11 @@ public sealed class KeepAliveStreamTests
         Assert.Same(failure, await Assert.ThrowsAsync<RpcException>(() => running));
     }
 
-    private async Task RunAsync(int limit)
+    private async Task RunAsync(int limit, Func<long, ValueTask<bool>>? mustWait = null)
     {
         using var reading = new CancellationTokenSource();
-        var stream = new KeepAliveStream(RenewAsync, lease => new(lease <= _lastWaiting), _client, new RenewalPlaces(limit), _clock);
+        mustWait ??= lease => new(lease <= _lastWaiting);
+        var stream = new KeepAliveStream(RenewAsync, mustWait, _client, new RenewalPlaces(limit), _clock);
         await stream.RunAsync(_client, reading).WaitAsync(ServiceHost.Patience);
     }
 
