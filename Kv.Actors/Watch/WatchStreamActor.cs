@@ -45,7 +45,6 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
     private readonly WatchStreamCore _core;
     private readonly WatchDemand _demand;
     private readonly Queue<TaskCompletionSource> _waiting = new();
-    private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly WatchEventCounters.Entry _counts;
     private bool _isReadingHistory;
     private bool _flowing;
@@ -58,49 +57,7 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
         _core = new WatchStreamCore(setup.Limits, setup.Keys, setup.Client);
         _counts = setup.Counts;
         _demand = new WatchDemand(Self, _counts);
-
-        Receive<WatchStreamCommand.Push>(push =>
-        {
-            _core.OnPush(push.Matches);
-            Pump();
-        });
-        Receive<WatchStreamCommand.Pull>(_ => Pump());
-        Receive<WatchStreamCommand.Joined>(joined =>
-        {
-            _core.OnJoined(joined.Cursors, joined.Root);
-            Pump();
-        });
-        Receive<WatchStreamCommand.Create>(Create);
-        Receive<WatchStreamCommand.Cancel>(cancel => Request(cancel, () => _core.Cancel(cancel.WatchId, Current)));
-        Receive<WatchStreamCommand.Refuse>(refuse => Request(refuse, () => _core.Refuse(refuse.Reason, Current)));
-        Receive<WatchStreamCommand.RequestProgress>(ask => Request(ask, () => _core.RequestProgress(Current)));
-        Receive<WatchStreamCommand.AccessChanged>(_ =>
-        {
-            _core.CheckPermissions(_setup.Published());
-            Pump();
-        });
-        Receive<WatchStreamCommand.ProgressAt>(at =>
-        {
-            _core.OnProgress(at.Revision, at.Periodic);
-            Pump();
-        });
-        Receive<WatchStreamCommand.ProgressTick>(_ =>
-        {
-            _core.ProgressTick(Current);
-            Pump();
-        });
-        Receive<WatchStreamCommand.ReadHistory>(_ =>
-        {
-            _isReadingHistory = false;
-            Pump();
-        });
-        Receive<WatchStreamCommand.Left>(left =>
-        {
-            _core.OnLeft(left.Revision);
-            Pump();
-        });
-        Receive<WatchStreamCommand.Describe>(ask => ask.Answer.TrySetResult(_core.Describe(Current)));
-        Receive<WatchStreamCommand.FlowEnded>(FlowEnded);
+        Receive<WatchStreamCommand>(Handle);
     }
 
     /// <inheritdoc/>
@@ -161,9 +118,68 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
         base.PostStop();
     }
 
+    /// <summary>One handler for all commands, because a handler for each would cost every stream a kilobyte.</summary>
+    private void Handle(WatchStreamCommand command)
+    {
+        switch (command)
+        {
+            case WatchStreamCommand.Push push:
+                _core.OnPush(push.Matches);
+                break;
+            case WatchStreamCommand.Pull:
+                break;
+            case WatchStreamCommand.Joined joined:
+                _core.OnJoined(joined.Cursors, joined.Root);
+                break;
+            case WatchStreamCommand.Create create:
+                Create(create);
+                break;
+            case WatchStreamCommand.Cancel cancel:
+                _core.Cancel(cancel.WatchId, Current);
+                break;
+            case WatchStreamCommand.Refuse refuse:
+                _core.Refuse(refuse.Reason, Current);
+                break;
+            case WatchStreamCommand.RequestProgress:
+                _core.RequestProgress(Current);
+                break;
+            case WatchStreamCommand.AccessChanged:
+                _core.CheckPermissions(_setup.Published());
+                break;
+            case WatchStreamCommand.ProgressAt at:
+                _core.OnProgress(at.Revision, at.Periodic);
+                break;
+            case WatchStreamCommand.ProgressTick:
+                _core.ProgressTick(Current);
+                break;
+            case WatchStreamCommand.ReadHistory:
+                _isReadingHistory = false;
+                break;
+            case WatchStreamCommand.Left left:
+                _core.OnLeft(left.Revision);
+                break;
+            case WatchStreamCommand.Describe ask:
+                ask.Answer.TrySetResult(_core.Describe(Current));
+                return;
+            case WatchStreamCommand.FlowEnded ended:
+                FlowEnded(ended);
+                return;
+            default:
+                Unhandled(command);
+                return;
+        }
+
+        if (command is WatchStreamCommand.Request request)
+        {
+            _waiting.Enqueue(request.Accepted);
+        }
+
+        Pump();
+    }
+
     private void Create(WatchStreamCommand.Create create)
     {
-        Request(create, () => _core.Create(create.Spec, _setup.Published()));
+        _core.Create(create.Spec, _setup.Published());
         if (create.Spec.ProgressNotify && !Timers.IsTimerActive(WatchStreamCommand.ProgressTick.Instance))
         {
             Timers.StartPeriodicTimer(
@@ -171,13 +187,6 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
                 WatchStreamCommand.ProgressTick.Instance,
                 _setup.Limits.ProgressNotifyInterval * (1 + _setup.ProgressJitter));
         }
-    }
-
-    private void Request(WatchStreamCommand.Request request, Action carryOut)
-    {
-        carryOut();
-        _waiting.Enqueue(request.Accepted);
-        Pump();
     }
 
     /// <summary>
@@ -224,7 +233,7 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
     {
         if (ended.Error is not null)
         {
-            _log.Debug("a watch stream ended: {0}", ended.Error.GetBaseException().Message);
+            Context.GetLogger().Debug("a watch stream ended: {0}", ended.Error.GetBaseException().Message);
         }
 
         Context.Stop(Self);

@@ -29,7 +29,7 @@ internal readonly record struct MemoryCost(ClientResource Resource, int Bytes, i
     public static MemoryCost TlsBuffer => new(ClientResource.Connections, 20 * KiB, 20 * KiB) { IsGrowth = true };
 
     /// <summary>A call with a watch stream's actors, which locks and elections use too.</summary>
-    public static MemoryCost WatchStream => new(ClientResource.Streams, 18 * KiB);
+    public static MemoryCost WatchStream => new(ClientResource.Streams, 17 * KiB);
 
     public static MemoryCost KeepAliveStream => new(ClientResource.Streams, 3 * KiB);
 
