@@ -18,8 +18,8 @@ internal static class KeyMemory
     /// <summary>The most that deleting a key adds until the next compaction.</summary>
     public const int DeletionBytes = VersionBytes + ObjectBytes + ListBytes;
 
-    /// <summary>As for a key, half of the most that a lease needs: 300 bytes on the leader, and 100 more during a checkpoint.</summary>
-    public const int LeaseBytes = 200;
+    /// <summary>As for a key, half of the most that a lease needs: 300 bytes on the leader, and 60 more during a checkpoint.</summary>
+    public const int LeaseBytes = 180;
 
     /// <summary>An upper bound of the memory for each byte of records in a bbolt file.</summary>
     public const int MaxPerStoredByte = 6;

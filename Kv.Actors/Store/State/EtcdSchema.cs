@@ -83,7 +83,7 @@ public static class EtcdSchema
     /// <summary>Writes the buckets that follow <see cref="KeyBucket"/>.</summary>
     internal static void WriteAfterKeys(MvccRoot root, EtcdMetadata metadata, IBucketSink sink)
     {
-        WriteBucket(sink, "lease"u8, metadata.Leases.Select(lease => (BigEndian((ulong)lease.Id.Value), LeaseMessage(lease))));
+        WriteLeases(sink, metadata.Leases);
         WriteBucket(sink, "members"u8, metadata.Members.Select(member => (Hex(member.Id), Encoding.UTF8.GetBytes(member.Json))));
         WriteBucket(
             sink, "members_removed"u8,
@@ -208,6 +208,21 @@ public static class EtcdSchema
         foreach (var (key, value) in sorted)
         {
             sink.Add(key, value);
+        }
+
+        sink.EndBucket();
+    }
+
+    /// <summary>Encodes one lease at a time, because there can be millions.</summary>
+    private static void WriteLeases(IBucketSink sink, IReadOnlyList<LeaseInfo> leases)
+    {
+        var keys = leases.Select(static lease => (ulong)lease.Id.Value).ToArray();
+        var positions = Enumerable.Range(0, leases.Count).ToArray();
+        Array.Sort(keys, positions);
+        sink.BeginBucket("lease"u8);
+        foreach (var (key, position) in keys.Zip(positions))
+        {
+            sink.Add(BigEndian(key), LeaseMessage(leases[position]));
         }
 
         sink.EndBucket();

@@ -151,8 +151,8 @@ public sealed class SmallMemberTests : IAsyncDisposable
         }
 
         Assert.Equal(KvError.TooManyLeases, error);
-        Assert.InRange(beforeKeys, 6900, 7000);
-        Assert.InRange(node.PublishedState.Current.Kv.Stats.Leases, 385, 415);
+        Assert.InRange(beforeKeys, 7670, 7770);
+        Assert.InRange(node.PublishedState.Current.Kv.Stats.Leases, 430, 460);
         await _cluster.PutAsync("small", new string('k', 30_000), "v");
         Assert.Equal(KvError.NoSpace, (await node.ProposeAsync<PutResponse>(Put("k", "v"))).Error);
     }
