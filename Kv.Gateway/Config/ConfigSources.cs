@@ -55,6 +55,7 @@ public static class ConfigSources
             return Refuse(noHocon);
         }
 
+        warnings.AddRange([.. EncodingWarnings(yamlPath, yamlText), .. EncodingWarnings(hoconPath, hoconText)]);
         if (yamlPath is null)
         {
             foreach (var (flag, text) in given)
@@ -196,6 +197,12 @@ public static class ConfigSources
             return $"open {path}: {e.Message}";
         }
     }
+
+    /// <summary>Not a refusal, because a member may already have its data under a misread name.</summary>
+    private static IEnumerable<ConfigWarning> EncodingWarnings(string? path, string text) =>
+        from line in text.Split('\n').Index()
+        where line.Item.Split('#')[0].Contains('\uFFFD', StringComparison.Ordinal)
+        select new ConfigWarning("a character in a configuration file is misread; save the file as UTF-8", "file", $"{path}, line {line.Index + 1}");
 
     private static string? ReadEnvironment(
         IReadOnlyDictionary<string, string> environment, Dictionary<EtcdFlag, string> chosen, List<ConfigWarning> warnings)

@@ -9,6 +9,8 @@ namespace Kv.Gateway.Config;
 /// <param name="Line">Line at which the value begins, from 1.</param>
 internal abstract partial record YamlNode(long Line)
 {
+    private const string StrayBackslash = "a backslash begins an escape in double quotes: put a Windows path in single quotes";
+
     /// <summary>A missing value: <c>key:</c>, <c>~</c>, <c>null</c>.</summary>
     public sealed record Null(long Line) : YamlNode(Line);
 
@@ -37,6 +39,10 @@ internal abstract partial record YamlNode(long Line)
         {
             parser.Consume<StreamStart>();
             return parser.TryConsume<DocumentStart>(out _) ? Read(parser, []) : null;
+        }
+        catch (SyntaxErrorException error) when (BadEscape().IsMatch(error.Message))
+        {
+            throw new YamlException(error.Start, error.End, StrayBackslash);
         }
         catch (SyntaxErrorException error) when (error.End.Index == 0 || error.Message.Contains(" tab ", StringComparison.Ordinal))
         {
@@ -109,6 +115,11 @@ internal abstract partial record YamlNode(long Line)
     private static YamlNode Resolve(Scalar scalar)
     {
         var (line, text) = (scalar.Start.Line, scalar.Value);
+        if (scalar.Style == ScalarStyle.DoubleQuoted && EscapeAfterDrive().IsMatch(text))
+        {
+            throw new YamlException(scalar.Start, scalar.End, StrayBackslash);
+        }
+
         if (!scalar.IsPlainImplicit || scalar.Style != ScalarStyle.Plain)
         {
             return new Text(line, text);
@@ -147,4 +158,11 @@ internal abstract partial record YamlNode(long Line)
 
     [GeneratedRegex(@"^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$")]
     private static partial Regex Fraction();
+
+    [GeneratedRegex("unknown escape|hexadecimal number")]
+    private static partial Regex BadEscape();
+
+    /// <summary>Matches what becomes of a path such as <c>"C:\temp"</c> or <c>"C:\Logs"</c>.</summary>
+    [GeneratedRegex(@"^[A-Za-z]:.*[\p{Cc}\u00A0\u2028\u2029]")]
+    private static partial Regex EscapeAfterDrive();
 }

@@ -32,7 +32,7 @@ public static partial class HoconText
 
     /// <summary>Returns a text as a quoted HOCON string. Use it for every path or other text that a program puts into its settings.</summary>
     /// <example><code>
-    /// var hocon = $"kv.data-dir = {HoconText.Quote(Path.GetTempPath())}";
+    /// var hocon = $"kv.data-dir = {Kv.Actors.Settings.HoconText.Quote(Path.GetTempPath())}";
     /// </code></example>
     public static string Quote(string text)
     {
@@ -139,7 +139,8 @@ public static partial class HoconText
             }
         }
 
-        throw new FormatException($"line {line}: a quote is not closed");
+        var rest = text[start..].Split('\n', 2)[0].TrimEnd();
+        throw rest.EndsWith("\\\"", StringComparison.Ordinal) ? StrayBackslash(line) : new FormatException($"line {line}: a quote is not closed");
     }
 
     /// <summary>Refuses an unknown escape, and one that would put a control character into a path, as in <c>"C:\temp\new"</c>.</summary>
@@ -154,7 +155,7 @@ public static partial class HoconText
     }
 
     private static FormatException StrayBackslash(int line) => new(
-        $"""line {line}: a backslash begins an escape in HOCON: write a path as "C:/data" or "C:\\data", or in a program with HoconText.Quote""");
+        $"""line {line}: a backslash begins an escape in HOCON: write a path as "C:/data", double each backslash, or in a program use HoconText.Quote""");
 
     private static char Closing(char bracket) => bracket == '[' ? ']' : '}';
 

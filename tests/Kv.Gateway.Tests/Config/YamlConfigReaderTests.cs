@@ -125,6 +125,28 @@ public sealed class YamlConfigReaderTests
     public void A_tab_in_the_indentation_is_reported_with_its_line(string yaml) =>
         Assert.Matches("c.yml, line 4: .* tab ", Configured.Refused("--config-file=c.yml", "", new() { ["c.yml"] = yaml }).Text);
 
+    [Theory]
+    [InlineData(@"D:\etcd")]
+    [InlineData(@"C:\temp\new")]
+    [InlineData(@"C:\Logs")]
+    [InlineData(@"C:\data")]
+    [InlineData(@"C:\Users\me")]
+    public void A_windows_path_in_double_quotes_is_refused_with_its_line_and_the_remedy(string path)
+    {
+        var refused = Configured.Refused("--config-file=c.yml", "", new() { ["c.yml"] = $"name: a\r\ndata-dir: \"{path}\"\r\n" });
+        Assert.Matches("c.yml, line 2: .*single quotes", refused.Text);
+        Assert.Equal(path, Configured.Options("--config-file=c.yml", "", new() { ["c.yml"] = $"data-dir: '{path}'" }).DataDir);
+    }
+
+    [Theory]
+    [InlineData("--config-file", "data-dir:")]
+    [InlineData("--hocon", "kv.data-dir =")]
+    public void A_value_in_a_windows_code_page_gets_a_warning_with_its_line(string flag, string key)
+    {
+        var run = Configured.Run($"{flag}=c", "", new() { ["c"] = $"# B\uFFFDro\n{key} \"B\uFFFDro\"" });
+        Assert.Equal("c, line 2", Assert.Single(run.Warnings, static warning => warning.Message.Contains("UTF-8", StringComparison.Ordinal)).Value);
+    }
+
     /// <summary>The keys and values of etcd 3.5's sample file, except those for TLS, <c>enable-pprof</c> and the v2 proxy.</summary>
     [Fact]
     public void A_file_made_from_etcd_s_sample_starts()

@@ -25,6 +25,7 @@ public sealed class HoconTextTests
     [InlineData("""kv.data-dir = "\\nas\backups" """)]
     [InlineData("""kv.data-dir = "data\new" """)]
     [InlineData("""kv.data-dir = data\new""")]
+    [InlineData("""kv.data-dir = "data\" """)]
     [InlineData("""base = "D:\temp" """)]
     public void A_path_with_single_backslashes_is_refused_with_its_line_and_the_remedy(string setting)
     {
