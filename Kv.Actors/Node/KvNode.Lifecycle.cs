@@ -112,12 +112,23 @@ public sealed partial class KvNode
     {
         if (checkpoint.IsCompleted || !Executor.HasThreads)    // a simulation cancels the work of a process that ends
         {
-            _directory.Dispose();
+            Unlock();
             return;
         }
 
-        var unlocked = checkpoint.ContinueWith(_ => _directory.Dispose(), TaskScheduler.Default);
+        var unlocked = checkpoint.ContinueWith(_ => Unlock(), TaskScheduler.Default);
         await unlocked.WaitAsync(_checkpointWait, _setup.Shared.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void Unlock()
+    {
+        // Windows cannot move or delete a directory with open files. Elsewhere the states of a stopped node stay readable.
+        if (OperatingSystem.IsWindows() && Executor.HasThreads)
+        {
+            _setup.Member.Checkpoints.Segments.Values?.OpenFiles.CloseAll();
+        }
+
+        _directory.Dispose();
     }
 
     /// <summary>Lets the actors of an actor system find this node.</summary>

@@ -1,4 +1,6 @@
+using System.Runtime.CompilerServices;
 using Kv.Actors.Model;
+using Kv.Persistence.Io;
 
 namespace Kv.Actors.Snapshots;
 
@@ -18,6 +20,7 @@ internal sealed class OpenValueFiles(Action collect)
     private readonly Lock _gate = new();
     private readonly List<OpenFile> _used = [];
     private readonly List<OpenFile> _unused = [];
+    private readonly ConditionalWeakTable<IDiskFile, object?> _handles = [];
     private volatile bool _hasUnused;
     private TaskCompletionSource? _closed;
     private TimeSpan _waited;
@@ -36,6 +39,22 @@ internal sealed class OpenValueFiles(Action collect)
         }
 
         return file;
+    }
+
+    /// <summary>Records a handle for <see cref="CloseAll"/> without keeping it alive, and returns it.</summary>
+    public IDiskFile Track(IDiskFile handle)
+    {
+        _handles.Add(handle, null);
+        return handle;
+    }
+
+    /// <summary>Closes the files although states may still refer to them. Their values can then no longer be read.</summary>
+    public void CloseAll()
+    {
+        foreach (var (handle, _) in _handles)
+        {
+            handle.Dispose();
+        }
     }
 
     /// <summary>Records a checkpoint. Its state reads only from its segments, so all other files are unused.</summary>

@@ -191,7 +191,9 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <summary>Opens a segment to read values from.</summary>
     public ValueFile OpenValues(SegmentInfo segment)
     {
-        var file = new StoredValues(files.Open(segment), this);
+        var opened = files.Open(segment);
+        values?.OpenFiles.Track(opened);
+        var file = new StoredValues(opened, this);
         return values?.OpenFiles.Add(file, segment.Bytes) ?? file;
     }
 

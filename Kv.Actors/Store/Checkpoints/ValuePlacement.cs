@@ -428,11 +428,11 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         return record.InFile is null ? record.ReadValue().Span.SequenceEqual(found) : checksum == record.Checksum;
     }
 
-    private CheckpointValues OpenFile(string path) => ValuesIn(disk.Open(path, DiskOpen.Read));
+    private CheckpointValues OpenFile(string path) => ValuesIn(OpenFiles.Track(disk.Open(path, DiskOpen.Read)));
 
     private ValueFile OpenLogFile(string path)
     {
-        var file = disk.Open(path, DiskOpen.Read);
+        var file = OpenFiles.Track(disk.Open(path, DiskOpen.Read));
         var values = LogReader?.Invoke(file) ?? ValuesIn(file);
         return OpenFiles.Add(values, file.Length);
     }
