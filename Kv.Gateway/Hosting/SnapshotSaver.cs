@@ -25,9 +25,9 @@ internal static class SnapshotSaver
         var copy = $"{file}.data";
         try
         {
-            if (File.Exists(file) || Directory.Exists(copy))
+            if (Path.Exists(file) || Directory.Exists(copy))
             {
-                throw new IOException($"{(File.Exists(file) ? file : copy)} already exists: choose another file name");
+                throw new IOException($"{(Path.Exists(file) ? file : copy)} already exists: choose another file name");
             }
 
             var (report, exitCode) = await StoppedMember.ReadAsync(

@@ -88,7 +88,7 @@ internal static class StoppedMember
         var records = Files(member, copy.Suffix).Concat(Files(member, "").Where(static file => file.Name == DataDirectory.FormatName)).Distinct();
         foreach (var (path, name) in records.Where(static file => file.Name is DataLayout.Format or DataLayout.Identity or DataLayout.Release))
         {
-            File.Copy(path, Path.Combine(target, name));
+            FileLinks.Copy(path, Path.Combine(target, name));
         }
 
         foreach (var (path, name) in checkpoints)
@@ -98,7 +98,7 @@ internal static class StoppedMember
 
         foreach (var (path, name) in segments)
         {
-            File.Copy(path, Path.Combine(target, "wal", name));
+            FileLinks.Copy(path, Path.Combine(target, "wal", name));
         }
     }
 

@@ -1,4 +1,5 @@
 using Kv.Gateway.Platform;
+using Kv.Persistence.Platform;
 
 namespace Kv.Gateway.Logging;
 
@@ -14,7 +15,7 @@ internal sealed class AppendingFile : SequentialStream
 
     /// <summary>Opens a file, or creates it with mode 0600.</summary>
     /// <exception cref="IOException">It cannot be opened.</exception>
-    public AppendingFile(string path)
+    public AppendingFile(string path, HeldFiles? held = null)
     {
         var options = new FileStreamOptions
         {
@@ -30,7 +31,7 @@ internal sealed class AppendingFile : SequentialStream
 
         try
         {
-            _file = new FileStream(path, options);
+            _file = (held ?? HeldFiles.OfSystem).Retry(() => new FileStream(path, options));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

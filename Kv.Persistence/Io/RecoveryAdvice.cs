@@ -44,7 +44,16 @@ public static partial class RecoveryAdvice
     private static bool IsApart(string dataDir, string? walDir) => walDir is not null && walDir != $"{dataDir}/member/wal";
 
     /// <summary>Quotes a path for a shell if necessary.</summary>
-    internal static string Quote(string path) => Plain().IsMatch(path) ? path : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    internal static string Quote(string path)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            // cmd knows only double quotes, and a final backslash would escape the closing one.
+            return Plain().IsMatch(path.Replace('\\', '/').Replace('~', '-')) ? path : $"\"{Path.TrimEndingDirectorySeparator(path)}\"";
+        }
+
+        return Plain().IsMatch(path) ? path : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    }
 
     [GeneratedRegex(@"\A[\w./:@%+,-]+\z", RegexOptions.ECMAScript)]
     private static partial Regex Plain();

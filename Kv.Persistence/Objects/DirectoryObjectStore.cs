@@ -166,6 +166,10 @@ internal sealed class DirectoryObjectStore : IObjectStore
             {
                 continue;                                      // a concurrent delete has removed a folder while it was empty
             }
+            catch (UnauthorizedAccessException) when (OperatingSystem.IsWindows() && attempt < MaxRenameAttempts)
+            {
+                continue;                                      // such a removal is still pending
+            }
         }
     }
 

@@ -12,7 +12,10 @@ internal static class FileLinks
         }
         else if (!WindowsFiles.TryLink(path, existing))
         {
-            File.Copy(existing, path);
+            Copy(existing, path);
         }
     }
+
+    /// <summary>Copies a file, and waits for it if a scanner holds it.</summary>
+    public static void Copy(string from, string to) => HeldFiles.OfSystem.Retry(() => File.Copy(from, to));
 }

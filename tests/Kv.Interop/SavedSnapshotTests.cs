@@ -26,6 +26,7 @@ public sealed class SavedSnapshotTests
         var before = Content(member.DataDir);
         Assert.Equal($"saved {member.DataDir} to {file}: revision 6, 5 keys\n", (await SaveAsync(member, file)).Succeeded());
         Assert.Equal(before, Content(member.DataDir));
+        Assert.Contains("already exists", (await SaveAsync(member, Path.GetDirectoryName(file)!)).Output, StringComparison.Ordinal);
         Assert.Contains("already exists: choose another file name", (await SaveAsync(member, file)).Output, StringComparison.Ordinal);
 
         var restored = KvServer.Prepare("default");

@@ -4,6 +4,7 @@ using Kv.Actors.Settings;
 using Kv.Gateway.Hosting;
 using Kv.Gateway.S3;
 using Kv.Persistence.Io;
+using Kv.Persistence.Platform;
 using Kv.Persistence.Threading;
 
 namespace Kv.Gateway.Commands.Backups;
@@ -176,7 +177,7 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
         }
         finally
         {
-            Directory.Delete(scratch, recursive: true);
+            HeldFiles.OfSystem.Retry(() => Directory.Delete(scratch, recursive: true));
         }
     }
 

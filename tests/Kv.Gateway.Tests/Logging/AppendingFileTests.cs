@@ -1,5 +1,6 @@
 using Kv.Gateway.Config;
 using Kv.Gateway.Logging;
+using Kv.Persistence.Platform;
 using Kv.Testing;
 using Xunit;
 
@@ -11,6 +12,15 @@ public sealed class AppendingFileTests : IDisposable
     private readonly string _path = Path.GetTempFileName();
 
     public void Dispose() => File.Delete(_path);
+
+    [Fact]
+    [OnlyOn(Systems.Windows)]
+    public void A_file_that_a_scanner_holds_is_opened_when_it_is_released()
+    {
+        using var scanner = File.OpenRead(_path);
+        using var log = new AppendingFile(_path, new HeldFiles(pause: _ => scanner.Dispose()));
+        Assert.False(scanner.CanRead);
+    }
 
     [Theory]
     [InlineData(false)]

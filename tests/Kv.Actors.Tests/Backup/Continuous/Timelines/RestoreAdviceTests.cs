@@ -114,7 +114,8 @@ public partial class RestoreAdviceTests
             folder, RestorePoint.Latest, owner: null, BackupKeys.Read(PhysicalDisk.Instance, keyFile), Open, BackgroundExecutor.Threads,
             CancellationToken.None);
 
-        Assert.Equal($"--restore-from='{restore.Backup.Path}' --backup-key-file='{keyFile}'", restore.Flags);
+        var quote = OperatingSystem.IsWindows() ? '"' : '\'';
+        Assert.Equal($"--restore-from={quote}{restore.Backup.Path}{quote} --backup-key-file={quote}{keyFile}{quote}", restore.Flags);
 
         static DirectoryObjectStore Open(string path) => new(path, BackgroundExecutor.Threads, TimeProvider.System);
     }
