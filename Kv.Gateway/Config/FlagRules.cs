@@ -9,7 +9,7 @@ namespace Kv.Gateway.Config;
 internal static class FlagRules
 {
     /// <summary>Size limit of a Unix socket's path in bytes, without its terminator.</summary>
-    private const int MaxSocketPathBytes = 107;
+    private static int MaxSocketPathBytes => OperatingSystem.IsMacOS() ? 103 : 107;
 
     /// <summary>All rules, in the order in which etcd checks them. Each returns null or an error.</summary>
     private static readonly Func<FlagValues, string?>[] _rules =

@@ -47,7 +47,9 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
         var socket = endpoint is IPEndPoint address && (ReusesPort || ReusesAddress)
             ? BindShared(address)
             : SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
-        if (endpoint is IPEndPoint)
+
+        // macOS does not pass the timers on, and is reported to close the listener itself when they expire.
+        if (endpoint is IPEndPoint && !OperatingSystem.IsMacOS())
         {
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);

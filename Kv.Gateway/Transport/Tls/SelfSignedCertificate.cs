@@ -23,8 +23,12 @@ internal static class SelfSignedCertificate
             return (cert, key);
         }
 
-        using var secret = ECDsa.Create(ECCurve.NamedCurves.nistP521);
-        var request = new CertificateRequest("O=etcd", secret, HashAlgorithmName.SHA512);
+        // etcd uses P-521, which Windows' TLS disables by default.
+        var (curve, hash) = OperatingSystem.IsWindows()
+            ? (ECCurve.NamedCurves.nistP384, HashAlgorithmName.SHA384)
+            : (ECCurve.NamedCurves.nistP521, HashAlgorithmName.SHA512);
+        using var secret = ECDsa.Create(curve);
+        var request = new CertificateRequest("O=etcd", secret, hash);
         request.CertificateExtensions.Add(NamesOf(hosts));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyEncipherment, critical: true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(ServerAuth), new Oid(ClientAuth)], critical: false));

@@ -18,7 +18,7 @@ namespace Kv.Gateway.Consul.Dns;
 internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsForwarder? forwarder, TimeProvider clock, ILogger log) : IAsyncDisposable
 {
     private const int MaxConnections = 256;
-    private const int MaxBindAttempts = 10;
+    private const int MaxBindAttempts = 1000;                  // Windows and macOS choose consecutive ports
 
     /// <summary>The idle timeout of a TCP connection.</summary>
     private static readonly TimeSpan _idle = TimeSpan.FromSeconds(10);
@@ -48,8 +48,9 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
                 _tcp?.Dispose();
                 _udp?.Dispose();
 
-                // For port 0, the system chooses a free TCP port, which a UDP socket may have.
-                var mayChooseAgain = address.Port == 0 && failed.SocketErrorCode == SocketError.AddressAlreadyInUse && attempt < MaxBindAttempts;
+                // For port 0, the system chooses a free TCP port, which a UDP socket may have, or Windows may have reserved for UDP.
+                var isTaken = failed.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied;
+                var mayChooseAgain = address.Port == 0 && isTaken && attempt < MaxBindAttempts;
                 if (!mayChooseAgain)
                 {
                     throw new IOException(
