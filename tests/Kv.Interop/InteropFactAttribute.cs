@@ -22,7 +22,9 @@ internal sealed class InteropFactAttribute : FactAttribute, IBeforeAfterTestAttr
         : base(sourceFilePath, sourceLineNumber)
     {
         _needs = [.. new[] { need, another, third, fourth, fifth }.OfType<string>()];
-        Timeout = 600_000;
+
+        // The limit only ends a test that hangs. The machine of tests/guest is about ten times slower.
+        Timeout = Environment.GetEnvironmentVariable("KV_EMULATED") is null ? 600_000 : 6_000_000;
     }
 
     public void Before(MethodInfo methodUnderTest, IXunitTest test) => Prerequisites.Require(_needs);

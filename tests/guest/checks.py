@@ -118,16 +118,25 @@ def check_memory_high() -> None:
     assert heap_limit(metrics) == 192 * MIB
 
 
-def check_memory_max() -> None:
-    variables = {**os.environ, 'KV_SERVER': '/usr/local/bin/kvactors', 'KV_INTEROP': 'required', 'DOTNET_EnableWriteXorExecute': '0'}
-    for test in ['The_program_survives_stalled_watchers', 'Many_connections_that_stop_reading', 'Too_many_keys_raise_an_alarm']:
+def check_under_memory_max(*tests: str) -> None:
+    variables = {**os.environ, 'KV_SERVER': '/usr/local/bin/kvactors', 'KV_INTEROP': 'required', 'KV_EMULATED': 'true'}
+    variables |= {'DOTNET_EnableWriteXorExecute': '0', 'DOTNET_TieredPGO': '0', 'DOTNET_ThreadPool_UnfairSemaphoreSpinLimit': '0'}
+    for test in tests:
         command = ['/repository/tests/Kv.Interop/bin/Release/net10.0/Kv.Interop', '-noColor', '-method', f'*{test}*']
         output = subprocess.run(command, env=variables, check=False, stdout=subprocess.PIPE, text=True).stdout
         print(output)
         assert 'Total: 1, Errors: 0, Failed: 0, Skipped: 0' in output, test
 
 
-PARTS = {'high': check_memory_high, 'max': check_memory_max, 'pod': check_pod, 'cluster': check_cluster, 'kubeadm': check_kubeadm}
+PARTS = {
+    'high': check_memory_high,
+    'stalled': functools.partial(check_under_memory_max, 'Clients_that_stop_reading_leave_little', 'Many_connections_that_stop_reading'),
+    'full': functools.partial(check_under_memory_max, 'Too_many_keys_raise_an_alarm'),
+    'watchers': functools.partial(check_under_memory_max, 'The_program_survives_stalled_watchers'),
+    'pod': check_pod,
+    'cluster': check_cluster,
+    'kubeadm': check_kubeadm,
+}
 
 
 def main() -> int:

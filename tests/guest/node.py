@@ -77,7 +77,7 @@ class Node:
         PODS.mkdir()
         HOSTS.touch()
         write('/etc/cni/net.d/pods.conflist', json.dumps(NETWORK))
-        self._dns = start('dnsmasq', '--no-daemon', '--no-resolv', '--local=/svc/', f'--addn-hosts={HOSTS}')
+        self._dns = start('dnsmasq', '--no-daemon', '--user=root', '--group=root', '--no-resolv', '--local=/svc/', f'--addn-hosts={HOSTS}')
         start('containerd', '--config', write('/etc/containerd/config.toml', CONTAINERD))
         until('containerd listens', pathlib.Path('/run/containerd/containerd.sock').exists)
         for image in pathlib.Path('/images').iterdir():
@@ -107,6 +107,7 @@ class Node:
 
     def _statuses(self) -> dict[str, Any]:
         """Also publishes the pods' addresses, as the manifest's headless service would."""
+        assert self._dns.poll() is None, 'dnsmasq has exited'
         pods = json.loads(fetch('http://127.0.0.1:10255/pods') or '{}').get('items') or []
         statuses = {pod['metadata']['name'].removesuffix('-guest'): pod['status'] for pod in pods}
         hosts = sorted(f'{status["podIP"]} {name}.kvactors.default.svc\n' for name, status in statuses.items() if 'podIP' in status)
