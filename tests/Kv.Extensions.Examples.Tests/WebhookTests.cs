@@ -1,10 +1,12 @@
-using System.Net;
 using System.Text.Json;
 using System.Threading.Channels;
 using Kv.Actors.Extensions;
 using Kv.Simulation.Extensions;
 using Kv.Testing;
 using Kv.Testing.Processes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
@@ -14,26 +16,22 @@ public sealed class WebhookTests : KvExtensionTest
     private static readonly string _url = $"http://127.0.0.1:{FreePorts.Next()}/";
 
     private readonly Channel<string> _received = Channel.CreateUnbounded<string>();
-    private readonly HttpListener _receiver = new();
     private volatile int _refusals = 2;
 
     public WebhookTests()
         : base($"kv.extensions = [\"Kv.Extensions.Examples.Webhook, Kv.Extensions.Examples\"], webhook.url = \"{_url}\"")
     {
-        _receiver.Prefixes.Add(_url);
-        _receiver.Start();
-        _ = ReceiveAsync();
-    }
-
-    protected override void Dispose(bool disposing)
-    {
-        _receiver.Close();
-        base.Dispose(disposing);
     }
 
     [Fact]
     public async Task Changes_arrive_in_order_though_the_receiver_fails_at_first()
     {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().UseUrls(_url);
+        await using var receiver = builder.Build();
+        receiver.Run(ReceiveAsync);
+        await receiver.StartAsync();
+
         var kv = await StartNodeAsync();
         await kv.CommitAsync(new KvTxn().Put("orders/1", "tea"));
         await kv.CommitAsync(new KvTxn().Delete("orders/1"));
@@ -58,33 +56,18 @@ public sealed class WebhookTests : KvExtensionTest
         return JsonSerializer.Deserialize<Webhook.Order>(await next.WaitAsync(TimeSpan.Zero), JsonSerializerOptions.Web);
     }
 
-    private async Task ReceiveAsync()
+    private async Task ReceiveAsync(HttpContext call)
     {
-        while (_receiver.IsListening)
+        using var body = new StreamReader(call.Request.Body);
+        var text = await body.ReadToEndAsync();
+        if (_refusals > 0)
         {
-            HttpListenerContext call;
-            try
-            {
-                call = await _receiver.GetContextAsync();
-            }
-            catch (Exception over) when (over is HttpListenerException or ObjectDisposedException)
-            {
-                return;
-            }
-
-            using var body = new StreamReader(call.Request.InputStream);
-            var text = await body.ReadToEndAsync();
-            if (_refusals > 0)
-            {
-                _refusals--;
-                call.Response.StatusCode = 503;
-            }
-            else
-            {
-                _received.Writer.TryWrite(text);
-            }
-
-            call.Response.Close();
+            _refusals--;
+            call.Response.StatusCode = 503;
+        }
+        else
+        {
+            _received.Writer.TryWrite(text);
         }
     }
 }

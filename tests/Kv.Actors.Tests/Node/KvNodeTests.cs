@@ -252,7 +252,8 @@ public sealed class KvNodeTests : IDisposable
 
         if (files == "*.manifest")
         {
-            Assert.Equal(checkpoints.Max(StringComparer.Ordinal), (await Assert.ThrowsAsync<DamagedFileException>(() => OpenAsync(_dir))).File);
+            var damaged = await Assert.ThrowsAsync<DamagedFileException>(() => OpenAsync(_dir));
+            Assert.Equal(checkpoints.Max(StringComparer.Ordinal), Path.GetFullPath(damaged.File));
             Assert.All(checkpoints, static checkpoint => Assert.True(File.Exists(checkpoint)));
             return;
         }

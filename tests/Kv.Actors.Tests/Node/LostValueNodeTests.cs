@@ -104,10 +104,11 @@ public sealed class LostValueNodeTests : IDisposable
         await using (var node = await KvNodeTests.OpenAsync(_dataDir))
         {
             var exit = await node.Ended.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken);
-            Assert.Contains(segment, exit.Reason, StringComparison.Ordinal);
+            Assert.Contains(segment, exit.Reason.Replace('/', Path.DirectorySeparatorChar), StringComparison.Ordinal);
         }
 
-        Assert.Equal(segment, (await Assert.ThrowsAsync<DamagedFileException>(() => KvNodeTests.OpenAsync(_dataDir))).File);
+        var refused = await Assert.ThrowsAsync<DamagedFileException>(() => KvNodeTests.OpenAsync(_dataDir));
+        Assert.Equal(segment, Path.GetFullPath(refused.File));
     }
 
     /// <summary>Regression: the member stopped, and then refused to start on its damaged log.</summary>

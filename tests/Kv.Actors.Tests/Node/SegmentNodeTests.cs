@@ -82,7 +82,7 @@ public sealed class SegmentNodeTests : IDisposable
         }
 
         var refused = await Assert.ThrowsAsync<DamagedFileException>(() => KvNodeTests.OpenAsync(DataDir, Setting));
-        Assert.Equal(segment, refused.File);
+        Assert.Equal(segment, Path.GetFullPath(refused.File));
         Assert.Contains("restore a backup", refused.Message, StringComparison.Ordinal);
 
         await File.WriteAllBytesAsync(segment, bytes, TestContext.Current.CancellationToken);

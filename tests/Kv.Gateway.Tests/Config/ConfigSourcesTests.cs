@@ -359,6 +359,7 @@ public class ConfigSourcesTests
         "unix://xyz0123456789012345678901234567890123456789012345678901234567890123456789012345678901234567890123456789/a.sock", "more than the 107 bytes")]
     public void Invalid_listen_addresses_are_refused_while_flags_are_read(string url, string text)
     {
+        text = OperatingSystem.IsMacOS() ? text.Replace("107 bytes", "103 bytes", StringComparison.Ordinal) : text;
         foreach (var flag in (string[])["--advertise-client-urls=http://a:1 --listen-client-urls", "--listen-client-http-urls", "--listen-metrics-urls"])
         {
             Assert.Contains(text, Configured.Refused($"{flag}={url}").Text, StringComparison.Ordinal);

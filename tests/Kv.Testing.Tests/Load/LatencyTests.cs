@@ -12,6 +12,7 @@ public sealed class LatencyTests
 {
     /// <summary>The data exceeds what the proxy and the sockets hold, so the sender has to wait.</summary>
     [Fact]
+    [OnlyOn(Systems.Linux)]
     public async Task The_proxy_delays_both_directions_and_delivers_all_bytes_before_the_end()
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));

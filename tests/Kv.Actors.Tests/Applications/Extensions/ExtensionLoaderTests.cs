@@ -45,7 +45,10 @@ public class ExtensionLoaderTests
         }
         finally
         {
-            folder.Delete(recursive: true);
+            if (!OperatingSystem.IsWindows())                  // it cannot delete a loaded assembly
+            {
+                folder.Delete(recursive: true);
+            }
         }
     }
 

@@ -116,10 +116,8 @@ public class NodeMetricsTests
         Assert.Contains("etcd_debugging_mvcc_compact_revision -1", lines);
         Assert.Contains("etcd_disk_wal_fsync_duration_seconds_bucket{le=\"8.192\"} 0", lines);
         Assert.Contains("# TYPE process_cpu_seconds_total counter", lines);
-        foreach (var name in (string[])
-        [
-            "process_resident_memory_bytes", "etcd_mvcc_db_total_size_in_bytes", "process_open_fds", "os_fd_limit", "process_start_time_seconds",
-        ])
+        string[] ofLinux = OperatingSystem.IsLinux() ? ["process_open_fds", "os_fd_limit"] : [];
+        foreach (var name in (string[])["process_resident_memory_bytes", "etcd_mvcc_db_total_size_in_bytes", "process_start_time_seconds", .. ofLinux])
         {
             Assert.Contains(lines, l => l.StartsWith(name + " ", StringComparison.Ordinal) && !l.EndsWith("NaN", StringComparison.Ordinal));
         }

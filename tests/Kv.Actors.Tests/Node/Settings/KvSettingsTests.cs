@@ -101,7 +101,7 @@ public class KvSettingsTests
     public void Directories_follow_the_name_and_the_data_directory()
     {
         Assert.Equal("n1.etcd", Read("kv.name = n1").DataDir);
-        Assert.Equal(Path.Combine("d", "member", "wal"), Read("kv.data-dir = d").WalDir);
+        Assert.Equal("d/member/wal", Read("kv.data-dir = d").WalDir);
         Assert.Equal("w", Read("kv { data-dir = d, wal-dir = w }").WalDir);
     }
 }

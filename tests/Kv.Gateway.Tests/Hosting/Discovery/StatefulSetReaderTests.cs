@@ -65,7 +65,7 @@ public sealed class StatefulSetReaderTests
     {
         var reader = new StatefulSetReader("/nowhere", static name => name.EndsWith("PORT", StringComparison.Ordinal) ? "443" : "10.96.0.1");
         Assert.Contains(
-            "/nowhere/ca.crt", (await Assert.ThrowsAnyAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message,
+            Path.GetFullPath("/nowhere/ca.crt"), (await Assert.ThrowsAnyAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message,
             StringComparison.Ordinal);
     }
 

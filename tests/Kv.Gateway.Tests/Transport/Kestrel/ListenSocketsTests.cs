@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Tests.Config;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -13,6 +14,7 @@ public sealed class ListenSocketsTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [OnlyOn(Systems.Linux)]
     public async Task An_accepted_connection_ends_when_its_client_has_vanished(bool reusesAddress)
     {
         using var listener = new ListenSockets(ReusesPort: false, reusesAddress).Bind(new IPEndPoint(IPAddress.Loopback, 0));
@@ -63,6 +65,7 @@ public sealed class ListenSocketsTests
     [Theory]
     [InlineData("127.0.0.1")]
     [InlineData("::")]
+    [OnlyOn(Systems.Unix)]
     public void A_port_is_shared_only_if_all_listeners_ask_for_it(string address)
     {
         var sharing = new ListenSockets(ReusesPort: true, ReusesAddress: false);

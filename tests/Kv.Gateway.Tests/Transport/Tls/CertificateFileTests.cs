@@ -91,6 +91,7 @@ public sealed class CertificateFileTests : IDisposable
 
     /// <summary>The file may list the CAs in any order, and may include the root.</summary>
     [Fact]
+    [OnlyOn(Systems.Unix)]
     public void A_certificate_is_presented_with_its_intermediate_CAs()
     {
         using var between = new Certificates(_known);

@@ -57,6 +57,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
 
     /// <summary>Java clients and browsers use this list to choose a certificate.</summary>
     [Fact]
+    [OnlyOn(Systems.Unix)]
     public async Task The_handshake_lists_the_accepted_CAs()
     {
         string[] told = [];
@@ -109,6 +110,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
 
     /// <summary>.NET parses names lazily and throws then. Regression: such a certificate put a stack trace into the log.</summary>
     [Fact]
+    [OnlyOn(Systems.Linux)]
     public async Task A_certificate_whose_names_cannot_be_read_is_refused_by_one_plain_line()
     {
         using var strangers = new Certificates();

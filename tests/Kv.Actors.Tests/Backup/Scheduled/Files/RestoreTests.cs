@@ -46,7 +46,7 @@ public sealed class RestoreTests : IDisposable
         }
 
         var refused = await Assert.ThrowsAsync<InvalidDataException>(() => KvNodeTests.StartAsync(Path.Combine(_folder, "new"), setting));
-        Assert.Contains($"add --restore-from={backups}", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"add --restore-from={backups}", refused.Message.Replace("\"", "", StringComparison.Ordinal), StringComparison.Ordinal);
         await using (var node = await KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = {HoconText.Quote(backups)}"))
         {
             Assert.Equal(before, Records(node.PublishedState.Current.Kv));
