@@ -118,7 +118,7 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
         base.PostStop();
     }
 
-    /// <summary>One handler for all commands, because a handler for each would cost every stream a kilobyte.</summary>
+    /// <summary>One handler for all commands, because a handler for each would cost every stream kilobytes.</summary>
     private void Handle(WatchStreamCommand command)
     {
         switch (command)

@@ -6,13 +6,13 @@ using Kv.Actors.Peers;
 
 namespace Kv.Actors.Requests;
 
-/// <summary>Renews many leases in one call to the leader. Request and response are lease ids, 8 bytes each, little-endian.</summary>
+/// <summary>Renews many leases in one call to the leader. Request and response are numbers of 8 bytes each, little-endian.</summary>
 /// <remarks>
 /// <code>
 ///  request    leases…  0
-///  response   ended…   0  deferred…
+///  response   ended…   0  deferred…  0  (renewed, its TTL)…
 /// </code>
-/// Up to 0.3.0, a member sends no 0, and gets neither the 0 nor deferred leases. A leader of such a release returns the 0 as its last ended lease.
+/// Up to 0.3.0, a member sends no 0, and gets only the ended leases. A leader of such a release returns the 0 as its last ended lease.
 /// </remarks>
 internal static class LeaseBatches
 {
@@ -22,7 +22,7 @@ internal static class LeaseBatches
     /// <summary>Registers the handler that answers while this member is the leader.</summary>
     public static void ServeTo(PeerRpcHandlers handlers, LeaseClient leases) => handlers.Serve(PeerRpc.KeepAliveBatch, async body =>
     {
-        var asked = Decode(body.Span);
+        var asked = ToLeases(Decode(body.Span));
         var mayDefer = asked.Remove(LeaseId.None);
         var batch = await leases.KeepAliveAsLeaderAsync(asked, mayDefer).ConfigureAwait(false);
         if (!batch.Ok)
@@ -31,42 +31,49 @@ internal static class LeaseBatches
         }
 
         var (ended, deferred) = batch.Value;
-        return new PeerReply(KvError.None, Encode(mayDefer ? [.. ended, LeaseId.None, .. deferred] : ended));
+        var renewed = batch.Value.TtlSeconds.SelectMany(static lease => new[] { lease.Key.Value, lease.Value });
+        return new PeerReply(KvError.None, Encode(mayDefer ? [.. IdsOf(ended), 0, .. IdsOf(deferred), 0, .. renewed] : [.. IdsOf(ended)]));
     });
 
     /// <summary>Renews leases on the leader, which may be this member.</summary>
     public static async Task<Outcome<RenewedBatch>> KeepAliveAsync(NodeSetup setup, NodeActors actors, IReadOnlyList<LeaseId> leases)
     {
-        var reply = await setup.AskLeader(actors)(PeerRpc.KeepAliveBatch, Encode([.. leases, LeaseId.None])).ConfigureAwait(false);
+        var reply = await setup.AskLeader(actors)(PeerRpc.KeepAliveBatch, Encode([.. IdsOf(leases), 0])).ConfigureAwait(false);
         if (reply.Error != KvError.None)
         {
             return reply.Error;
         }
 
         var answered = Decode(reply.Body.Span);
-        var ended = answered.TakeWhile(static lease => !lease.IsNone).ToList();
-        return new RenewedBatch(ended, [.. answered.Skip(ended.Count + 1)]);
+        var ended = ToLeases(answered.TakeWhile(static id => id != 0));
+        var deferred = ToLeases(answered.Skip(ended.Count + 1).TakeWhile(static id => id != 0));
+        var renewed = answered.Skip(ended.Count + deferred.Count + 2).Chunk(2);
+        return new RenewedBatch(ended, deferred) { TtlSeconds = renewed.ToDictionary(static pair => new LeaseId(pair[0]), static pair => pair[1]) };
     }
 
-    private static byte[] Encode(List<LeaseId> leases)
+    private static IEnumerable<long> IdsOf(IEnumerable<LeaseId> leases) => leases.Select(static lease => lease.Value);
+
+    private static List<LeaseId> ToLeases(IEnumerable<long> ids) => [.. ids.Select(static id => new LeaseId(id))];
+
+    private static byte[] Encode(List<long> numbers)
     {
-        var bytes = new byte[leases.Count * sizeof(long)];
-        for (var i = 0; i < leases.Count; i++)
+        var bytes = new byte[numbers.Count * sizeof(long)];
+        for (var i = 0; i < numbers.Count; i++)
         {
-            BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(i * sizeof(long)), leases[i].Value);
+            BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(i * sizeof(long)), numbers[i]);
         }
 
         return bytes;
     }
 
-    private static List<LeaseId> Decode(ReadOnlySpan<byte> bytes)
+    private static List<long> Decode(ReadOnlySpan<byte> bytes)
     {
-        var leases = new List<LeaseId>(bytes.Length / sizeof(long));
+        var numbers = new List<long>(bytes.Length / sizeof(long));
         for (; bytes.Length >= sizeof(long); bytes = bytes[sizeof(long)..])
         {
-            leases.Add(new LeaseId(BinaryPrimitives.ReadInt64LittleEndian(bytes)));
+            numbers.Add(BinaryPrimitives.ReadInt64LittleEndian(bytes));
         }
 
-        return leases;
+        return numbers;
     }
 }

@@ -128,8 +128,12 @@ public sealed class LeaseClient
                 continue;
             }
 
-            var renewal = Lessor.Renew(lease, out _);
-            if (renewal == Renewal.Expiring || (renewal == Renewal.Gone && !Keys.Contains(lease)))
+            var renewal = Lessor.Renew(lease, out var ttlSeconds);
+            if (renewal == Renewal.Renewed)
+            {
+                batch.TtlSeconds[lease] = ttlSeconds;
+            }
+            else if (renewal == Renewal.Expiring || (renewal == Renewal.Gone && !Keys.Contains(lease)))
             {
                 batch.Ended.Add(lease);
             }
@@ -138,7 +142,7 @@ public sealed class LeaseClient
                 _ = RenewAsync(lease).AsTask();                // it waits for the store; the caller asks again for the result
                 batch.Deferred.Add(lease);
             }
-            else if (renewal != Renewal.Renewed)
+            else
             {
                 asked.Add(RenewAsync(lease).AsTask());         // together, because each may wait for a commit that clears its checkpoint
             }

@@ -40,6 +40,7 @@ public sealed class BusyStoreTests
         var mixed = await leader.RenewLeasesAsync([_other, _kept, new LeaseId(9)]).WaitAsync(TestCluster.Patience);
         Assert.Equal([new LeaseId(9)], mixed.Value!.Ended);
         Assert.Equal([_other], mixed.Value.Deferred);
+        Assert.Equal(KeyValuePair.Create(_kept, Ttl), Assert.Single(mixed.Value.TtlSeconds));
         Assert.False(queued.IsCompleted);
     }
 

@@ -8,29 +8,25 @@ namespace Kv.Gateway.Services;
 /// <summary>Runs the renewals of one stream at once, so that a lease that waits for the store does not make the others expire.</summary>
 /// <remarks>
 /// Responses keep the order of the requests, unless one has been ready for <see cref="OrderTimeout"/>: a client gives a lease up if it gets no response
-/// within the TTL. If all places are taken by such renewals, further requests are parked. The leader renews their leases in batches, and their
-/// responses are fetched in two queues, so that none is behind one that waits for the store.
+/// within the TTL. If all places are taken by such renewals, further requests are parked. The leader renews their leases in batches, and those that
+/// must wait for the store are then sent one at a time.
 /// </remarks>
 /// <param name="renew">Renews a lease. An exception ends the stream after the earlier responses.</param>
-/// <param name="mustWait">Renews a lease if that needs no wait for the store, and otherwise returns true.</param>
+/// <param name="tryRenew">Renews a lease if that needs no wait for the store, and otherwise returns null.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores have no handle, and renewals may outlive a failed stream.")]
 internal sealed class KeepAliveStream(
-    Func<long, ValueTask<LeaseKeepAliveResponse>> renew, Func<long, ValueTask<bool>> mustWait, IAsyncStreamWriter<LeaseKeepAliveResponse> responses,
-    RenewalPlaces places, TimeProvider clock)
+    Func<long, ValueTask<LeaseKeepAliveResponse>> renew, Func<long, ValueTask<LeaseKeepAliveResponse?>> tryRenew,
+    IAsyncStreamWriter<LeaseKeepAliveResponse> responses, RenewalPlaces places, TimeProvider clock)
 {
     public static readonly TimeSpan OrderTimeout = TimeSpan.FromMilliseconds(500);
 
-    private const int ReadyCalls = 8;
-
     private readonly SemaphoreSlim _writer = new(1);
-    private readonly List<Task> _answers = [];
+    private readonly SemaphoreSlim _parkedCall = new(1);
+    private readonly List<(Task Answered, long Began)> _running = [];
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _parkedAnswered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ExceptionDispatchInfo? _failure;
-    private SemaphoreSlim? _readyQueue;
-    private SemaphoreSlim? _waitingQueue;
     private int _parked;                                       // one less once the requests have ended
-    private bool _isStalled;
 
     /// <summary>Answers the requests until they end. No response is written after it has returned.</summary>
     /// <param name="reading">Ends the wait for a request. A failed renewal cancels it.</param>
@@ -48,7 +44,8 @@ internal sealed class KeepAliveStream(
             CountDownParked();
 
             // After a failure the client must reconnect at once, to renew its other leases. So only a write in progress is awaited.
-            await Task.WhenAny(Task.WhenAll([.. _answers, _parkedAnswered.Task]), _failed.Task).ConfigureAwait(false);
+            var answered = Task.WhenAll([.. _running.Select(static renewal => renewal.Answered), _parkedAnswered.Task]);
+            await Task.WhenAny(answered, _failed.Task).ConfigureAwait(false);
             await WaitForWriteAsync().ConfigureAwait(false);
             _failure?.Throw();
         }
@@ -58,9 +55,9 @@ internal sealed class KeepAliveStream(
     {
         if (await TryTakePlaceAsync().ConfigureAwait(false))
         {
-            var isAhead = _answers.Count > 0;
-            var renewal = RenewInOrderAsync(lease, isAhead ? _answers[^1] : Task.CompletedTask);
-            _answers.Add(AnswerAsync(renewal, isAhead ? places.Running : null, reading));
+            var isAhead = _running.Count > 0;
+            var renewal = RenewInOrderAsync(lease, isAhead ? _running[^1].Answered : Task.CompletedTask);
+            _running.Add((AnswerAsync(renewal, isAhead ? places.Running : null, reading), clock.GetTimestamp()));
             return;
         }
 
@@ -73,27 +70,25 @@ internal sealed class KeepAliveStream(
         }
     }
 
-    /// <summary>Waits for a place, unless no renewal has ended for <see cref="OrderTimeout"/>. The first renewal needs none.</summary>
+    /// <summary>Waits for a place, until the oldest renewal has run for <see cref="OrderTimeout"/>. The first renewal needs none.</summary>
     private async ValueTask<bool> TryTakePlaceAsync()
     {
         while (true)
         {
             _failure?.Throw();
-            _answers.RemoveAll(static answer => answer.IsCompleted);
-            if (_answers.Count == 0 || places.Running.TryTake(_answers.Count))
+            _running.RemoveAll(static renewal => renewal.Answered.IsCompleted);
+            if (_running.Count == 0 || places.Running.TryTake(_running.Count))
             {
-                _isStalled = false;
                 return true;
             }
 
-            if (_isStalled)
+            var patience = OrderTimeout - clock.GetElapsedTime(_running[0].Began);
+            if (patience.TotalMilliseconds < 1)
             {
                 return false;
             }
 
-            Task ended = Task.WhenAny(_answers);
-            await ended.WaitAsync(OrderTimeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _isStalled = !ended.IsCompleted;
+            await _running[0].Answered.WaitAsync(patience, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -147,10 +142,12 @@ internal sealed class KeepAliveStream(
 
     private async ValueTask<LeaseKeepAliveResponse> RenewParkedAsync(long lease)
     {
-        _readyQueue ??= new SemaphoreSlim(ReadyCalls);
-        _waitingQueue ??= new SemaphoreSlim(1);
-        var queue = await mustWait(lease).ConfigureAwait(false) ? _waitingQueue : _readyQueue;
-        await queue.WaitAsync().ConfigureAwait(false);
+        if (await tryRenew(lease).ConfigureAwait(false) is { } renewed)
+        {
+            return renewed;
+        }
+
+        await _parkedCall.WaitAsync().ConfigureAwait(false);
         try
         {
             // Not the failure itself, whose stack trace would grow with each parked renewal.
@@ -158,7 +155,7 @@ internal sealed class KeepAliveStream(
         }
         finally
         {
-            queue.Release();
+            _parkedCall.Release();
         }
     }
 

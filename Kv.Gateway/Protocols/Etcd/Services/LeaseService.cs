@@ -49,7 +49,8 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
     {
         var leaderLost = leader.LostFor(context);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping, leaderLost);
-        var renewals = new KeepAliveStream(id => RenewAsync(id, context), id => MustWaitAsync(id, context), responseStream, _places, TimeProvider.System);
+        var renewals = new KeepAliveStream(
+            id => RenewAsync(id, context), id => TryRenewInBatchAsync(id, context), responseStream, _places, TimeProvider.System);
         try
         {
             await renewals.RunAsync(requestStream, over).ConfigureAwait(false);
@@ -153,12 +154,24 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
     private ValueTask CheckRenewalAsync(long id, ServerCallContext context) =>
         CheckKeysAsync(context, new LeaseId(id), static (access, leases, lease) => access.CanWriteAll(leases.KeysOf(lease)));
 
-    private async ValueTask<bool> MustWaitAsync(long id, ServerCallContext context)
+    private async ValueTask<LeaseKeepAliveResponse?> TryRenewInBatchAsync(long id, ServerCallContext context)
     {
         await CheckRenewalAsync(id, context).ConfigureAwait(false);
-        var lease = new LeaseId(id);
-        var waiting = await _batcher.AddAsync(lease).ConfigureAwait(false);
-        return waiting.Contains(lease);
+        var root = node.PublishedState.Current;
+        if (root.Takeover.IsActive)
+        {
+            return null;
+        }
+
+        var revision = root.Kv.CurrentRevision;
+        var renewed = await _batcher.AddAsync(new LeaseId(id)).ConfigureAwait(false);
+        if (!renewed.TryGetValue(new LeaseId(id), out var ttlSeconds))
+        {
+            return null;
+        }
+
+        CountRenewal(context);
+        return new LeaseKeepAliveResponse { Header = node.Status.Header(revision), ID = id, TTL = ttlSeconds };
     }
 
     private async ValueTask<LeaseKeepAliveResponse> RenewAsync(long id, ServerCallContext context)
@@ -166,15 +179,19 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         await CheckRenewalAsync(id, context).ConfigureAwait(false);
         // The revision is read before the renewal, so it is never above the revision at renewal (docs/reference/semantics/lease.md §4).
         var header = node.Status.Header(node.PublishedState.Current.Kv.CurrentRevision);
+        CountRenewal(context);
+        var kept = await node.Leases.KeepAliveAsync(new LeaseId(id)).ConfigureAwait(false);
+        kept.Error.ThrowIfError();
+        node.Status.Stamp(header);                             // the renewal may have waited for an election
+        return new LeaseKeepAliveResponse { Header = header, ID = id, TTL = kept.TtlSeconds };
+    }
+
+    private void CountRenewal(ServerCallContext context)
+    {
         node.Metrics.ServedRequests.Add();
         if (node.PublishedState.Current is { Tenants.IsEmpty: false } root)
         {
             node.Gate.PassRenewal(root, authorizer.NoteUser(context, root));
         }
-
-        var kept = await node.Leases.KeepAliveAsync(new LeaseId(id)).ConfigureAwait(false);
-        kept.Error.ThrowIfError();
-        node.Status.Stamp(header);                             // the renewal may have waited for an election
-        return new LeaseKeepAliveResponse { Header = header, ID = id, TTL = kept.TtlSeconds };
     }
 }

@@ -9,11 +9,11 @@ internal sealed class RenewalBatcher(Func<IReadOnlyList<LeaseId>, Task<Outcome<R
 {
     private readonly Lock _gate = new();
     private List<LeaseId>? _unsent;
-    private Task<HashSet<LeaseId>> _last = Task.FromResult<HashSet<LeaseId>>([]);
+    private Task<Dictionary<LeaseId, long>> _last = Task.FromResult<Dictionary<LeaseId, long>>([]);
 
     /// <summary>Renews a lease if that needs no wait for the store.</summary>
-    /// <returns>The leases of its batch that may have to wait. It is empty after an error, which the renewal's own call will report.</returns>
-    public Task<HashSet<LeaseId>> AddAsync(LeaseId lease)
+    /// <returns>The TTLs of the leases that its batch has renewed. It is empty after an error, which the renewal's own call will report.</returns>
+    public Task<Dictionary<LeaseId, long>> AddAsync(LeaseId lease)
     {
         lock (_gate)
         {
@@ -33,7 +33,7 @@ internal sealed class RenewalBatcher(Func<IReadOnlyList<LeaseId>, Task<Outcome<R
         }
     }
 
-    private async Task<HashSet<LeaseId>> SendAsync(List<LeaseId> leases, Task previous)
+    private async Task<Dictionary<LeaseId, long>> SendAsync(List<LeaseId> leases, Task previous)
     {
         await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         lock (_gate)
@@ -41,8 +41,7 @@ internal sealed class RenewalBatcher(Func<IReadOnlyList<LeaseId>, Task<Outcome<R
             _unsent = _unsent == leases ? null : _unsent;
         }
 
-        // An expired lease waits for its revocation.
         var batch = await renew(leases).ConfigureAwait(false);
-        return batch.Ok ? [.. batch.Value.Deferred, .. batch.Value.Ended] : [];
+        return batch.Ok ? batch.Value.TtlSeconds : [];
     }
 }

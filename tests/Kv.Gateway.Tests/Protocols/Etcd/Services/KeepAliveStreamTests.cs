@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>The client renews leases 1 to 3. The renewal of lease 1 waits for the test.</summary>
+/// <summary>The client renews leases 1 to 3, unless a test adds more. The renewal of lease 1 waits for the test.</summary>
 public sealed class KeepAliveStreamTests
 {
     private readonly FakeTimeProvider _clock = new();
@@ -58,15 +58,39 @@ public sealed class KeepAliveStreamTests
     [Fact]
     public async Task A_parked_renewal_does_not_wait_for_the_round_trip_of_the_one_before()
     {
-        var roundTrip = new TaskCompletionSource<bool>();
-        var running = RunAsync(limit: 0, mustWait: lease => lease == 2 ? new(roundTrip.Task) : new(false));
+        var roundTrip = new TaskCompletionSource();
+        var running = RunAsync(limit: 0, callLeader: lease => lease == 2 ? roundTrip.Task : Task.CompletedTask);
         _clock.Advance(KeepAliveStream.OrderTimeout);
         Assert.Equal("3", await _client.ReadAsync(1));
         _client.HalfClosed.SetResult(false);
         _first.SetResult();
-        roundTrip.SetResult(true);
+        roundTrip.SetResult();
         await running;
         Assert.Matches("1 2|2 1", await _client.ReadAsync(2));
+    }
+
+    [Fact]
+    public async Task A_stream_does_not_pause_again_when_it_gets_another_place()
+    {
+        (_lastWaiting, _client.LastLease) = (3, 4);
+        var places = new RenewalPlaces(2);
+        Assert.True(places.Running.TryTake(0));
+        var running = RunAsync(places, callLeader: lease =>
+        {
+            if (lease == 2)
+            {
+                places.Running.Release();
+            }
+
+            return Task.CompletedTask;
+        });
+
+        _clock.Advance(KeepAliveStream.OrderTimeout);
+
+        Assert.Equal("4", await _client.ReadAsync(1));
+        _client.HalfClosed.SetResult(false);
+        _first.SetResult();
+        await running;
     }
 
     [Fact]
@@ -79,12 +103,19 @@ public sealed class KeepAliveStreamTests
         Assert.Same(failure, await Assert.ThrowsAsync<RpcException>(() => running));
     }
 
-    private async Task RunAsync(int limit, Func<long, ValueTask<bool>>? mustWait = null)
+    private Task RunAsync(int limit, Func<long, Task>? callLeader = null) => RunAsync(new RenewalPlaces(limit), callLeader);
+
+    private async Task RunAsync(RenewalPlaces places, Func<long, Task>? callLeader)
     {
         using var reading = new CancellationTokenSource();
-        mustWait ??= lease => new(lease <= _lastWaiting);
-        var stream = new KeepAliveStream(RenewAsync, mustWait, _client, new RenewalPlaces(limit), _clock);
+        var stream = new KeepAliveStream(RenewAsync, TryRenewAsync, _client, places, _clock);
         await stream.RunAsync(_client, reading).WaitAsync(ServiceHost.Patience);
+
+        async ValueTask<LeaseKeepAliveResponse?> TryRenewAsync(long lease)
+        {
+            await (callLeader?.Invoke(lease) ?? Task.CompletedTask);
+            return lease <= _lastWaiting ? null : new LeaseKeepAliveResponse { ID = lease };
+        }
     }
 
     private async ValueTask<LeaseKeepAliveResponse> RenewAsync(long lease)
@@ -102,10 +133,12 @@ public sealed class KeepAliveStreamTests
 
         public LeaseKeepAliveRequest Current { get; } = new();
 
+        public long LastLease { get; set; } = 3;
+
         public WriteOptions? WriteOptions { get; set; }
 
         public Task<bool> MoveNext(CancellationToken cancellationToken) =>
-            ++Current.ID <= 3 ? Task.FromResult(true) : HalfClosed.Task.WaitAsync(cancellationToken);
+            ++Current.ID <= LastLease ? Task.FromResult(true) : HalfClosed.Task.WaitAsync(cancellationToken);
 
         public Task WriteAsync(LeaseKeepAliveResponse message) => _answered.Writer.WriteAsync(message.ID).AsTask();
 

@@ -19,7 +19,7 @@ public sealed class RenewalBatcherTests
             sizes.Add(leases.Count);
             called.TrySetResult();
             await answered.Task;
-            return sizes.Count == 1 ? KvError.NotPrimaryLessor : new RenewedBatch(Ended: [leases[0]], Deferred: [leases[1]]);
+            return sizes.Count == 1 ? KvError.NotPrimaryLessor : new RenewedBatch([], []) { TtlSeconds = { [leases[0]] = 60 } };
         });
         var failed = batcher.AddAsync(new LeaseId(-1));
         await called.Task;
@@ -30,6 +30,6 @@ public sealed class RenewalBatcherTests
 
         Assert.Equal([1, LeaseBatches.MaxLeases, 2], sizes);
         Assert.Empty(await failed);
-        Assert.Equal([new LeaseId(1), new LeaseId(2)], await later[0]);
+        Assert.Equal(KeyValuePair.Create(new LeaseId(1), 60L), Assert.Single(await later[0]));
     }
 }
