@@ -55,7 +55,7 @@ public sealed class BusyStoreTests
         using (var busy = new BusyStores([leader]))
         {
             await busy.BeginAsync(leader);
-            var batch = await leader.RenewLeasesAsync([_other, _kept]).WaitAsync(TestCluster.Patience);
+            var batch = await leader.Leases.KeepAliveAsLeaderAsync([_other, _kept], mayDefer: true).WaitAsync(TestCluster.Patience);
             Assert.Equal([_other], batch.Value?.Deferred);
         }
 
