@@ -139,19 +139,24 @@ public static partial class HoconText
             }
         }
 
-        var rest = text[start..].Split('\n', 2)[0].TrimEnd();
-        throw rest.EndsWith("\\\"", StringComparison.Ordinal) ? StrayBackslash(line) : new FormatException($"line {line}: a quote is not closed");
+        var lineText = text.Split('\n')[line - 1].TrimEnd();
+        var isPath = lineText.EndsWith("\\\"", StringComparison.Ordinal) && IsInPath(lineText, lineText.Length - 2);
+        throw isPath ? StrayBackslash(line) : new FormatException($"line {line}: a quote is not closed");
     }
 
     /// <summary>Refuses an unknown escape, and one that would put a control character into a path, as in <c>"C:\temp\new"</c>.</summary>
     private static void CheckEscape(string text, int backslash, int line)
     {
-        const int MaxPathLength = 300;
-        var before = text.AsSpan(Math.Max(0, backslash - MaxPathLength)..backslash);
-        if (!Escape.IsMatch(text, backslash) || (text[backslash + 1] is 'b' or 'f' or 'n' or 'r' or 't' && InPath.IsMatch(before)))
+        if (!Escape.IsMatch(text, backslash) || (text[backslash + 1] is 'b' or 'f' or 'n' or 'r' or 't' && IsInPath(text, backslash)))
         {
             throw StrayBackslash(line);
         }
+    }
+
+    private static bool IsInPath(string text, int backslash)
+    {
+        const int MaxPathLength = 300;
+        return InPath.IsMatch(text.AsSpan(Math.Max(0, backslash - MaxPathLength)..backslash));
     }
 
     private static FormatException StrayBackslash(int line) => new(
