@@ -96,7 +96,7 @@ class Node:
     def ready(self, name: str, restarts: int = 0) -> str:
         """Waits until the pod's probes pass, and returns its address."""
         until(f'{name} is ready after {restarts} restarts', lambda: {'ready': True, 'restartCount': restarts}.items() <= self.container(name).items())
-        return self._statuses()[name]['podIP']
+        return self._statuses()[name].get('podIP', ADDRESS)    # a pod in the host's network has none
 
     def container(self, name: str) -> dict[str, Any]:
         return self._statuses().get(name, {}).get('containerStatuses', [{}])[0]
