@@ -109,16 +109,18 @@ public sealed class SmallMemberTests : IAsyncDisposable
     [Fact]
     public async Task A_snapshot_that_does_not_fit_beside_the_old_keys_is_loaded_at_the_next_start()
     {
-        const string Settings = "kv.raft.catch-up-entries = 1, kv.store.key-memory-bytes = 800000, kv.watch.queue-bytes = 4096";
+        // After an earlier snapshot, the leader would keep the log for the member, which would then need no other.
+        const string Settings = "kv.raft.catch-up-entries = 1, kv.raft.snapshot-log-retention-bytes = 1, "
+            + "kv.store.key-memory-bytes = 800000, kv.watch.queue-bytes = 4096";
         _cluster.Budgets["small"] = new MemoryBudget(2 << 20);
         await Task.WhenAll(_names.Select(name => _cluster.StartAsync(name, _names, more: Settings)));
         foreach (var numbers in Enumerable.Range(0, 4700).Chunk(100))
         {
             var puts = new TxnRequest { Success = { numbers.Select(static number => new RequestOp { RequestPut = Put($"k{number}", "").Put }) } };
             Assert.True((await _cluster["a"].ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = puts })).Ok);
+            await _cluster.CaughtUpAsync();
         }
 
-        await _cluster.CaughtUpAsync();
         await _cluster.StopAsync("small");
         var leader = await _cluster.LeaderAsync();
         var all = new InternalRaftRequest { DeleteRange = new DeleteRangeRequest { Key = Text("k"), RangeEnd = Text("l") } };
