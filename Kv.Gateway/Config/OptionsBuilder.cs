@@ -1,6 +1,7 @@
 using System.Globalization;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
+using Kv.Persistence.Platform;
 
 namespace Kv.Gateway.Config;
 
@@ -31,7 +32,7 @@ internal static class OptionsBuilder
         {
             Name = flags.MemberName,
             DataDir = DataDirOf(flags),
-            WalDir = flags.Text("wal-dir") is { Length: > 0 } walDir ? walDir : null,
+            WalDir = flags.Text("wal-dir") is { Length: > 0 } walDir ? LongPaths.WithoutPrefix(walDir) : null,
             ListenClientUrls = flags.Urls("listen-client-urls"),
             ListenClientHttpUrls = flags.Urls("listen-client-http-urls"),
             ClientTls = clientTls!,
@@ -91,7 +92,8 @@ internal static class OptionsBuilder
         return null;
     }
 
-    private static string DataDirOf(FlagValues flags) => flags.Text("data-dir") is { Length: > 0 } dataDir ? dataDir : $"{flags.MemberName}.etcd";
+    private static string DataDirOf(FlagValues flags) =>
+        flags.Text("data-dir") is { Length: > 0 } dataDir ? LongPaths.WithoutPrefix(dataDir) : $"{flags.MemberName}.etcd";
 
     private static TimeSpan ZeroMeans(TimeSpan never, TimeSpan span) => span == TimeSpan.Zero ? never : span;
 

@@ -115,6 +115,11 @@ internal static class YamlConfigReader
             string? problem = null;
             if (Keys.TryGetValue(key, out var flag))
             {
+                if (FindDamagedPath(flag, node) is { } damaged)
+                {
+                    return $"{path}, line {damaged.Line}: {YamlNode.StrayBackslash}";
+                }
+
                 problem = ReadValue(flag, node, flags);
             }
             else if (!_sections.Contains(key))
@@ -141,6 +146,14 @@ internal static class YamlConfigReader
         }
 
         return null;
+    }
+
+    /// <remarks>Credentials may contain any character. No other value has control characters.</remarks>
+    private static YamlNode? FindDamagedPath(EtcdFlag flag, YamlNode node)
+    {
+        var isSecret = flag.Name.Split('-')[^1] is "password" or "token" or "user";
+        var values = node is YamlNode.Sequence sequence ? sequence.Items : [node];
+        return isSecret ? null : values.FirstOrDefault(static value => value is YamlNode.Text { IsDamagedPath: true });
     }
 
     /// <summary>Adds a value to the flags, if it is valid.</summary>

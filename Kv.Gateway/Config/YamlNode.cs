@@ -9,7 +9,7 @@ namespace Kv.Gateway.Config;
 /// <param name="Line">Line at which the value begins, from 1.</param>
 internal abstract partial record YamlNode(long Line)
 {
-    private const string StrayBackslash = "a backslash begins an escape in double quotes: put a Windows path in single quotes";
+    public const string StrayBackslash = "a backslash begins an escape in double quotes: put a Windows path in single quotes";
 
     /// <summary>A missing value: <c>key:</c>, <c>~</c>, <c>null</c>.</summary>
     public sealed record Null(long Line) : YamlNode(Line);
@@ -21,7 +21,11 @@ internal abstract partial record YamlNode(long Line)
     public sealed record Number(long Line, string Digits) : YamlNode(Line);
 
     /// <summary>Any other single-line value, and everything in quotes.</summary>
-    public sealed record Text(long Line, string Value) : YamlNode(Line);
+    public sealed record Text(long Line, string Value) : YamlNode(Line)
+    {
+        /// <summary>Whether it looks like a Windows path whose backslashes were read as escapes.</summary>
+        public bool IsDamagedPath { get; init; }
+    }
 
     public sealed record Sequence(long Line, IReadOnlyList<YamlNode> Items) : YamlNode(Line);
 
@@ -115,14 +119,9 @@ internal abstract partial record YamlNode(long Line)
     private static YamlNode Resolve(Scalar scalar)
     {
         var (line, text) = (scalar.Start.Line, scalar.Value);
-        if (scalar.Style == ScalarStyle.DoubleQuoted && EscapeAfterDrive().IsMatch(text))
-        {
-            throw new YamlException(scalar.Start, scalar.End, StrayBackslash);
-        }
-
         if (!scalar.IsPlainImplicit || scalar.Style != ScalarStyle.Plain)
         {
-            return new Text(line, text);
+            return new Text(line, text) { IsDamagedPath = scalar.Style == ScalarStyle.DoubleQuoted && EscapeAfterDrive().IsMatch(text) };
         }
 
         switch (text)

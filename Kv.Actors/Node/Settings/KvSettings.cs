@@ -12,6 +12,7 @@ using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
 using Kv.Actors.Watch;
 using Kv.Persistence.Checkpoint;
+using Kv.Persistence.Platform;
 using static Kv.Actors.Settings.SettingReader;
 
 namespace Kv.Actors.Settings;
@@ -305,7 +306,7 @@ public sealed record KvSettings
     {
         var name = config.GetString("kv.name");
         var dataDir = config.GetString("kv.data-dir");
-        dataDir = string.IsNullOrEmpty(dataDir) ? $"{name}.etcd" : dataDir;
+        dataDir = string.IsNullOrEmpty(dataDir) ? $"{name}.etcd" : LongPaths.WithoutPrefix(dataDir);
         var walDir = config.GetString("kv.wal-dir");
         var quota = Number(config, "kv.store.quota-bytes");
         var mode = OneOf(config, "kv.compaction.auto-mode", "periodic", "revision");
@@ -318,7 +319,7 @@ public sealed record KvSettings
             Name = name,
             Memory = memory,
             DataDir = dataDir,
-            WalDir = string.IsNullOrEmpty(walDir) ? $"{dataDir.TrimEnd('/')}/member/wal" : walDir,
+            WalDir = string.IsNullOrEmpty(walDir) ? $"{dataDir.TrimEnd('/')}/member/wal" : LongPaths.WithoutPrefix(walDir),
             AdvertiseClientUrls = Strings(config, "kv.client.advertise-urls"),
             AdvertisePeerUrls = advertised,
             ListenPeerUrls = Strings(config, "kv.peer.listen-urls"),

@@ -139,6 +139,21 @@ public sealed class YamlConfigReaderTests
     }
 
     [Theory]
+    [InlineData("initial-cluster-token")]
+    [InlineData("unknown-key")]
+    public void A_value_that_is_no_path_may_have_an_escape_after_a_colon(string key) =>
+        Assert.Equal("a", Configured.Options("--config-file=c.yml", "", new() { ["c.yml"] = $"name: a\n{key}: \"a:b\\t\"" }).Name);
+
+    [Theory]
+    [InlineData(@"\\?\C:\kv", @"C:\kv")]
+    [InlineData(@"\\?\UNC\server\share", @"\\server\share")]
+    public void The_directories_may_have_the_prefix_for_long_paths(string path, string plain)
+    {
+        var options = Configured.Options("--config-file=c.yml", "", new() { ["c.yml"] = $"data-dir: '{path}'\nwal-dir: '{path}\\wal'" });
+        Assert.Equal((plain, $@"{plain}\wal"), (options.DataDir, options.WalDir));
+    }
+
+    [Theory]
     [InlineData("--config-file", "data-dir:")]
     [InlineData("--hocon", "kv.data-dir =")]
     public void A_value_in_a_windows_code_page_gets_a_warning_with_its_line(string flag, string key)
