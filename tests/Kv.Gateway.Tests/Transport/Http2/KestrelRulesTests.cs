@@ -1,4 +1,5 @@
 using System.Net;
+using Kv.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -55,6 +56,7 @@ public sealed class KestrelRulesTests(KestrelRulesTests.Host kestrel) : IClassFi
 
     [Theory]
     [MemberData(nameof(Rules))]
+    [OnlyOn(Systems.Unix)]                                     // Windows drops an unread GOAWAY when the connection is reset
     public async Task Kestrel_agrees_or_the_difference_is_known(string rule)
     {
         var (ended, sent) = ProtocolRules.All[rule];

@@ -1,5 +1,6 @@
 using Kv.Gateway.Http2;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Http2.RawHttp2;
 
@@ -14,6 +15,7 @@ public sealed class ProtocolRulesTests(NodeHost node) : IClassFixture<NodeHost>
 
     [Theory]
     [MemberData(nameof(Rules))]
+    [OnlyOn(Systems.Unix)]                                     // Windows drops an unread GOAWAY when the connection is reset
     public async Task A_violation_ends_only_the_stream_or_connection_that_it_affects(string rule)
     {
         var (ended, sent) = ProtocolRules.All[rule];
@@ -40,6 +42,7 @@ public sealed class ProtocolRulesTests(NodeHost node) : IClassFixture<NodeHost>
 
     /// <summary>RFC 9113, section 3.4.</summary>
     [Fact]
+    [OnlyOn(Systems.Unix)]                                     // Windows drops an unread GOAWAY when the connection is reset
     public async Task A_connection_that_does_not_begin_with_settings_is_ended()
     {
         using var connection = await ConnectAsync(node.Endpoint, first: [.. Http2Connection.Preface, .. Frame(Headers, 4, 1, ProtocolRules.Range)]);
