@@ -22,6 +22,11 @@ internal static class HeapLimit
     /// <summary>Applies the limit, unless the operator has set one. Call it before anything reads the memory budget.</summary>
     public static void Apply(IReadOnlyDictionary<string, string> environment)
     {
+        if (OperatingSystem.IsLinux())
+        {
+            Libc.DisableHugePages();                           // to form them, the kernel fills the gaps that were returned to it, beyond any limit
+        }
+
         var isSet = environment.Keys.Any(static name => name.Contains(Setting, StringComparison.Ordinal));
         _isFixed = isSet || !Environment.Is64BitProcess;
         if (_isFixed)

@@ -22,6 +22,7 @@ internal static partial class Libc
     private const int GetStatusFlags = 3, SetStatusFlags = 4;  // F_GETFL, F_SETFL
     private const int Append = 0x400;                          // O_APPEND
     private const int CloseOnExec = 1;                         // FD_CLOEXEC
+    private const int SetHugePagesDisabled = 41;               // PR_SET_THP_DISABLE
     private const nint DefaultAction = 0, IgnoreAction = 1;    // SIG_DFL, SIG_IGN
 
     /// <summary>Makes glibc return the freed memory between its allocations to the system. Other C libraries do that by themselves.</summary>
@@ -32,6 +33,10 @@ internal static partial class Libc
             _ = ((delegate* unmanaged<nuint, int>)trim)(0);
         }
     }
+
+    /// <summary>Turns off transparent huge pages for this process.</summary>
+    [SupportedOSPlatform("linux")]
+    public static void DisableHugePages() => _ = ControlProcess(SetHugePagesDisabled, 1, 0, 0, 0);
 
     /// <summary>Restores a signal's default action, even if the process was started with the signal ignored.</summary>
     public static void Default(int signal) => _ = SetAction(signal, DefaultAction);
@@ -125,6 +130,10 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "fcntl")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int Control(SafeFileHandle file, int command, int argument);
+
+    [LibraryImport("libc", EntryPoint = "prctl")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static partial int ControlProcess(int option, nuint second, nuint third, nuint fourth, nuint fifth);
 
     [LibraryImport("libc", EntryPoint = "poll")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
