@@ -15,6 +15,9 @@ namespace Kv.Actors.Apply;
 /// </remarks>
 public static class RequestComplexity
 {
+    /// <summary>Parts of this average size take memory in proportion to their request, so their number needs no further limit.</summary>
+    internal const int BytesPerPart = 24;
+
     /// <summary>The nesting depth of transactions beyond which protobuf refuses to parse.</summary>
     private const int MaxDepth = 100;
 

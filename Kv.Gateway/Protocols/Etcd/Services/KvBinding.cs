@@ -65,7 +65,7 @@ public static class KvBinding
     {
         var requests = MessageMarshaller.Of(TxnRequest.Parser, txn =>
         {
-            if (RequestComplexity.IsTxnExcessive(txn, maxParts))
+            if (RequestComplexity.IsTxnExcessive(txn, Math.Max(maxParts, txn.Length / RequestComplexity.BytesPerPart)))
             {
                 throw ErrorMap.Exception(KvError.TooManyOps);
             }
