@@ -15,6 +15,23 @@ internal sealed class FencingPlugin : ActorProducerPluginBase
     /// <summary>Registers the plugin, unless the actor system has it already.</summary>
     public static void AddTo(ActorSystem system) => ((ExtendedActorSystem)system).ActorPipelineResolver.Register(new FencingPlugin());
 
+    /// <summary>Tries the replacement of a queue. Akka would only log a failure in the plugin, and run the actor without the fence.</summary>
+    /// <exception cref="NotSupportedException">It does not work with the application's version of Akka.NET.</exception>
+    public static void RequireSupport()
+    {
+        var mailbox = new Mailbox(new UnboundedMessageQueue());
+        try
+        {
+            QueueOf(mailbox) = new UnboundedMessageQueue();
+        }
+        catch (MissingMemberException missing)
+        {
+            throw new NotSupportedException(
+                $"Akka.NET {typeof(Mailbox).Assembly.GetName().Version} does not let KvActors suspend the actors of a node that has lost its lease. "
+                    + "Use the version of Akka.NET that the package Kv.Actors names, or a later release of KvActors.", missing);
+        }
+    }
+
     /// <inheritdoc/>
     public override void AfterIncarnated(ActorBase actor, IActorContext context)
     {

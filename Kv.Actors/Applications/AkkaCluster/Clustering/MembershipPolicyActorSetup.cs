@@ -19,7 +19,7 @@ internal sealed class MembershipPolicyActorSetup(NodeTimeouts timeouts, TimeProv
     public Func<ClusterNode, Task<bool>> IsRefusing { get; set; } = node => PortProbe.IsRefusingAsync(node.Host, node.Port, clock);
 
     /// <summary>Blocks the node's actors while its lease may have expired.</summary>
-    public ClusterFence Fence { get; } = new();
+    public ClusterFence Fence { get; } = CreateFence();
 
     public NodeLeases Leases { get; } = new(clock);
 
@@ -45,4 +45,10 @@ internal sealed class MembershipPolicyActorSetup(NodeTimeouts timeouts, TimeProv
     /// <remarks>Waits only briefly: without a majority, for example when all members stop, the keys stay, and the next node evicts this one.</remarks>
     public async Task ReleaseAsync() =>
         await Leases.RevokeAllAsync().WaitAsync(TimeSpan.FromSeconds(1), Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private static ClusterFence CreateFence()
+    {
+        FencingPlugin.RequireSupport();
+        return new ClusterFence();
+    }
 }
