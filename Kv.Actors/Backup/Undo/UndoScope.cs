@@ -16,7 +16,7 @@ internal sealed class UndoScope
 {
     private static readonly (byte[] Prefix, string Warning)[] _reserved =
     [
-        ("akka/"u8.ToArray(), "Keys under akka/ belong to actors. Stop them first. Recreated events get new revisions, so queries may return them again."),
+        ("akka/"u8.ToArray(), "Keys under akka/ belong to actors. Stop them first. Queries by tag do not find events whose index was deleted."),
         ("consul/"u8.ToArray(), "Keys under consul/ belong to Consul's API, which keeps an entry in several keys. Select all of them, or all of consul/."),
         ("zookeeper/"u8.ToArray(), "Keys under zookeeper/ belong to ZooKeeper's API. Only a restore brings its tree back."),
         ("\0v2"u8.ToArray(), "These keys belong to the v2 API. Select its whole tree, and restart the clients that wait for its events."),
@@ -58,7 +58,7 @@ internal sealed class UndoScope
     }
 
     /// <summary>Whether a selected key belongs to another feature, and was not named.</summary>
-    public bool IsReserved(byte[] key) => IsCatalogCopy(key) || (HasReservedPrefix(key) && !_named.Contain(key, default));
+    public bool IsReserved(byte[] key) => IsCatalogCopy(key) || EventUndo.IsIndexHead(key) || (HasReservedPrefix(key) && !_named.Contain(key, default));
 
     /// <summary>Whether a prefix or key names a part of a reserved range.</summary>
     public bool Names(KeyRange reserved) => _named.PartsOf(reserved).Any();

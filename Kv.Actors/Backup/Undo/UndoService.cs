@@ -49,6 +49,11 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
 
             var revision = newest.Value.Kv.CurrentRevision;
             var steps = Planner(scope, old, newest.Value.Root, revision).Steps(caller.Aborted);
+            if (await ScanAsync(() => EventUndo.Check(scope, steps, newest.Value.Kv, target.Value.Revision)).ConfigureAwait(false) is { } refusal)
+            {
+                return refusal;
+            }
+
             var isPermitted = await ScanAsync(() => Count(steps, tally, newest.Value.Access)).ConfigureAwait(false);
             var plan = new UndoPlan(store.Node.Status.Cluster.Value, target.Value.Revision, revision, tally.Checksum);
             return new UndoPreview(plan, old.IsFromBackup, isPermitted, target.Value.Note is { } note ? [note, .. scope.Warnings] : scope.Warnings);
@@ -78,6 +83,11 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
             var isCompacted = plan.Revision < view.Kv.CompactRevision;
             var revision = isCompacted ? view.Kv.CurrentRevision : plan.Revision;
             var steps = Planner(scope, old, view.Root, revision).Steps(caller.Aborted);
+            if (await ScanAsync(() => EventUndo.Check(scope, steps, view.Kv, plan.To)).ConfigureAwait(false) is { } refusal)
+            {
+                return refusal;
+            }
+
             if (isCompacted || !IsWritable(view, scope))
             {
                 var planned = new UndoTally(0);

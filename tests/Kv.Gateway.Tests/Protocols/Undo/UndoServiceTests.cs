@@ -18,9 +18,9 @@ public sealed class UndoServiceTests(UndoServiceTests.SmallLimits node) : IClass
 {
     private const int MaxRequestBytes = 4096;
 
-    private readonly string _prefix = $"{Guid.NewGuid():N}/";
     private readonly RevisionTimes _samples = new(10, 60_000);
     private readonly UnrestrictedCaller _caller = new(TestContext.Current.CancellationToken);
+    private string _prefix = $"{Guid.NewGuid():N}/";
     private FakeBackup? _backup;
     private UndoService? _service;
 
@@ -46,6 +46,22 @@ public sealed class UndoServiceTests(UndoServiceTests.SmallLimits node) : IClass
         var revision = Keys.CurrentRevision;
         Assert.Equal("Recreate a d, Revert e, Delete g, Changed b c h", await ApplyAsync(plan));
         Assert.Equal(revision, Keys.CurrentRevision);
+    }
+
+    [Fact]
+    public async Task Events_are_recreated_only_in_their_order_and_while_no_projection_has_offsets()
+    {
+        _prefix = "akka/";
+        var to = await PutAsync("old", "events/a/1", "events/a/2", "projections/%epoch");
+        await DeleteAsync("events/a/1");
+        Assert.Matches("cannot keep the order", await RefusalAsync($"{to}"));
+
+        await DeleteAsync("events/a/2");
+        var plan = await PlanAsync(to);
+        await PutAsync("new", "projections/sales/offset");
+        Assert.Matches("cannot keep the order", await ApplyAsync(plan));
+        await DeleteAsync("projections/sales/offset");
+        Assert.Equal("Recreate events/a/1 events/a/2", await ApplyAsync(plan));
     }
 
     [Fact]
