@@ -50,7 +50,10 @@ internal sealed class StoredSettings(string prefix, ILogger? log)
 
     private Setting Read(KvEntry entry)
     {
-        var name = entry.Key.ToString()[prefix.Length..].Replace("/", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal);
+        var relative = entry.Key.ToString()[prefix.Length..];
+        var lacksSlash = prefix is [.., not '/'] && relative.StartsWith('/');
+        var path = lacksSlash ? relative[1..] : relative;
+        var name = path.Replace("/", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal);
         var value = entry.Value.ToString();
         var json = value.TrimStart('\uFEFF').TrimStart();
         if (json is not (['{' or '[', ..] or ['/', '/' or '*', ..]))

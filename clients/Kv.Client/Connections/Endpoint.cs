@@ -77,6 +77,7 @@ internal sealed class Endpoint : IDisposable
         where TResponse : class, IMessage<TResponse>
     {
         using var response = await SendAsync(rpc.Path, request, headers, Task.CompletedTask, cancellationToken).ConfigureAwait(false);
+        response.MaxMessageBytes = rpc.MaxResponseBytes;
         var answer = await response.ReadAsync(rpc.Parser, cancellationToken).ConfigureAwait(false)
             ?? throw new RpcException(new Status(StatusCode.Unavailable, "the response has no message"));
         await response.ReadAsync(rpc.Parser, cancellationToken).ConfigureAwait(false);        // the status

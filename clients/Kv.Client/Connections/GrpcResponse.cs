@@ -19,6 +19,8 @@ internal sealed class GrpcResponse : IDisposable
 
     private GrpcResponse(HttpResponseMessage response, Stream body) => (_response, _body) = (response, body);
 
+    public int MaxMessageBytes { get; set; } = int.MaxValue;
+
     /// <summary>Takes over a response.</summary>
     /// <exception cref="RpcException">It is not a gRPC response.</exception>
     public static async ValueTask<GrpcResponse> OpenAsync(HttpResponseMessage response, CancellationToken cancellationToken)
@@ -46,6 +48,11 @@ internal sealed class GrpcResponse : IDisposable
                 var message = parser.ParseFrom(_buffer.AsSpan(_read, size)[GrpcContent.PrefixBytes..]);
                 _read += size;
                 return message;
+            }
+
+            if (size > MaxMessageBytes)
+            {
+                throw new RpcException(new Status(StatusCode.ResourceExhausted, "the response exceeds the client's page size"));
             }
 
             MakeRoom(size);

@@ -24,7 +24,8 @@ internal static partial class Refusals
         ("requested lease not found", static (text, cause) => new KvLeaseNotFoundException(text, cause),
             static (call, _) => $"{LeaseOf(call.Request)} expired or was revoked: grant a new one and write its keys again."),
         ("database space exceeded", static (text, cause) => new KvNoSpaceException(text, cause),
-            static (_, _) => "Delete and compact, or raise the server's --quota-backend-bytes; then: etcdctl alarm disarm."),
+            static (_, _) => "Delete and compact, or raise the quota that is used up. If the keys belong to a tenant, see: kvactors tenant list. "
+                + "With the NOSPACE alarm, it is the server's --quota-backend-bytes; then: etcdctl alarm disarm."),
         ("have used up their quota", static (text, cause) => new KvNoSpaceException(text, cause),
             static (_, _) => "Delete events and compact, or raise the quota."),
         ("permission denied", Denied, static (call, _) => Needed(call)),

@@ -19,6 +19,9 @@ internal sealed record Rpc<TRequest, TResponse>(
 {
     /// <summary>Its path below a member's address.</summary>
     public string Path { get; } = $"/etcdserverpb.{Service}/{Name}";
+
+    /// <summary>A larger response is not read, and the call fails with RESOURCE_EXHAUSTED.</summary>
+    public int MaxResponseBytes { get; init; } = int.MaxValue;
 }
 
 /// <summary>The methods that the client uses.</summary>

@@ -12,6 +12,7 @@ internal static class Telemetry
 
     private static readonly ActivitySource _source = new(Name);
     private static readonly Meter _meter = new(Name);
+    private static readonly AsyncLocal<bool> _isBackground = new();
 
     private static readonly Histogram<double> _duration = _meter.CreateHistogram(
         "db.client.operation.duration", "s", "Duration of calls, with all their attempts.",
@@ -39,6 +40,13 @@ internal static class Telemetry
     /// <summary>Whether there is a listener.</summary>
     public static bool IsOn => _source.HasListeners() || _duration.Enabled;
 
+    /// <summary>Keeps the further calls of this asynchronous method, and of the work that it starts, from beginning traces of their own.</summary>
+    public static void EnterBackground()
+    {
+        Activity.Current = null;
+        _isBackground.Value = true;
+    }
+
     /// <summary>Executes a call within an activity and measures it.</summary>
     public static async Task<T> MeasureAsync<T>(string operation, Uri address, TimeProvider clock, Func<Task<T>> call)
     {
@@ -50,7 +58,8 @@ internal static class Telemetry
             { "server.address", address.Host },
             { "server.port", address.Port },
         };
-        using var activity = _source.StartActivity(operation, ActivityKind.Client, default(ActivityContext), tags);
+        var isTraced = Activity.Current is not null || !_isBackground.Value;
+        using var activity = isTraced ? _source.StartActivity(operation, ActivityKind.Client, default(ActivityContext), tags) : null;
         try
         {
             return await call().ConfigureAwait(false);

@@ -118,7 +118,7 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
             var reading = stream.ReadAsync();
             if (!reading.IsCompleted && _broke is null)
             {
-                lag.CatchUp();
+                lag.BeginWait();
             }
 
             if (await reading.ConfigureAwait(false) is { } response)
@@ -142,7 +142,7 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
         }
         finally
         {
-            lag.FallBehind();
+            lag.EndWait();
         }
 
         await BreakAsync(reason, cancellationToken).ConfigureAwait(false);

@@ -101,6 +101,15 @@ public sealed class KvConfigurationTests(SharedServers servers)
         Assert.Equal("level", settings["Top"]);
     }
 
+    [Fact]
+    public async Task A_prefix_may_lack_its_slash()
+    {
+        await using var kv = await servers.ConnectAsync(ServerKind.KvActors);
+        await kv.PutAsync("bare/List/1", "a");
+        using var settings = await ReadAsync("bare");
+        Assert.Equal("a", settings["List:1"]);
+    }
+
     private async Task<ConfigurationRoot> ReadAsync(string prefix)
     {
         var url = await servers.UrlAsync(ServerKind.KvActors);
