@@ -115,6 +115,8 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>The extension API, for the actors of the application that hosts the node.</summary>
     public KvContext Context => _extensions.Context;
 
+    internal ExtensionServices ExtensionServices => _extensions.Services;
+
     /// <summary>The parameters of the node's parts.</summary>
     internal NodeSetup Setup => _setup;
 

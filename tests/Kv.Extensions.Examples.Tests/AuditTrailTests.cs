@@ -25,9 +25,11 @@ public class AuditTrailTests : KvExtensionTest
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Every_change_is_recorded_exactly_once_under_faults(int seed) => Simulate<AuditTrail>(
-        seed,
-        static async members =>
+    public void Every_change_is_recorded_exactly_once_under_faults(int seed) => Simulate<AuditTrail>(new KvScenario
+    {
+        Seeds = [seed],
+        Compacts = false,
+        Clients = static async members =>
         {
             for (var i = 0; i < 60; i++)
             {
@@ -35,5 +37,6 @@ public class AuditTrailTests : KvExtensionTest
                 await members.DelayAsync(TimeSpan.FromMilliseconds(members.Next(1000)));
             }
         },
-        static state => state.Count(KeyRange.Prefix("audit/")) == state.Range(KeyRange.Prefix("config/")).Sum(static key => key.Version));
+        Eventually = static state => state.Count(KeyRange.Prefix("audit/")) == state.Range(KeyRange.Prefix("config/")).Sum(static key => key.Version),
+    });
 }

@@ -13,9 +13,11 @@ public class ChangeCounterTests : KvExtensionTest
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Every_change_is_counted_exactly_once_under_faults(int seed) => Simulate<ChangeCounter>(
-        seed,
-        static async members =>
+    public void Every_change_is_counted_exactly_once_under_faults(int seed) => Simulate<ChangeCounter>(new KvScenario
+    {
+        Seeds = [seed],
+        Compacts = false,
+        Clients = static async members =>
         {
             for (var i = 0; i < 60; i++)
             {
@@ -23,6 +25,7 @@ public class ChangeCounterTests : KvExtensionTest
                 await members.DelayAsync(TimeSpan.FromMilliseconds(members.Next(1000)));
             }
         },
-        static state => state.Range(KeyRange.Prefix("stock/"))
-            .All(key => state.Get($"count/{key.Key.ToString()["stock/".Length..]}")?.Value.ToString() == $"{key.Version}"));
+        Eventually = static state => state.Range(KeyRange.Prefix("stock/"))
+            .All(key => state.Get($"count/{key.Key.ToString()["stock/".Length..]}")?.Value.ToString() == $"{key.Version}"),
+    });
 }

@@ -5,6 +5,8 @@ using Kv.Simulation;
 using Kv.Simulation.Extensions;
 using Xunit;
 
+#pragma warning disable CS0618 // the released overload must keep working
+
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests the output of failed tests of extensions.</summary>

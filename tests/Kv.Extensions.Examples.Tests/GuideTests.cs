@@ -73,6 +73,8 @@ public sealed partial class GuideTests : IDisposable
             }
 
             Assert.Contains("Passed!", last, StringComparison.Ordinal);
+            await SimulateWithAsync("nunit", "Test");
+            await SimulateWithAsync("xunit", "Fact");
         }
         finally
         {
@@ -84,6 +86,21 @@ public sealed partial class GuideTests : IDisposable
     }
 
     public void Dispose() => _folder.Dispose();
+
+    /// <summary>Runs the example of Kv.Simulation.Core in a project of another test framework.</summary>
+    private async Task SimulateWithAsync(string template, string attribute)
+    {
+        var name = $"With{attribute}";
+        var readme = await File.ReadAllTextAsync(Path.Combine(ReleaseFolder.Root, "tests", "Kv.Simulation.Core", "README.md"));
+        var creation = $"dotnet new {template} -n {name} --no-restore && dotnet add {name} reference Audit && dotnet add {name} package Kv.Simulation.Core";
+        (await _folder.RunAsync(creation)).Succeeded();
+        await File.WriteAllTextAsync(Path.Combine(_folder.FullName, name, "UnitTest1.cs"), $$"""
+            using Audit; using Kv.Actors.Extensions; using Kv.Actors.Model; using Kv.Simulation.Extensions;
+            public class Tests { [{{attribute}}] public void Run() { {{readme.Split("```")[1]["csharp".Length..]}} } }
+            """);
+        Assert.Contains("Passed!", (await _folder.RunAsync($"dotnet test {name}")).Succeeded(), StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(Path.Combine(_folder.FullName, name), "xunit.v3.*", SearchOption.AllDirectories));
+    }
 
     private Task<CommandResult> RunAsync(string command, KvServer? server) => _folder.RunAsync(command, server?.Endpoint ?? "");
 }

@@ -17,13 +17,13 @@ namespace Kv.Extensions.Examples.Tests;
 /// <summary>The README's examples, which <c>ManualTests</c> compares with this file. Those that name the default port are compiled, but never run.</summary>
 public sealed class ReadmeTests : KvExtensionTest
 {
-    [Theory, InlineData(1), InlineData(2)]
-    public void Changes_are_audited_despite_faults(int seed) => Simulate<Audit>(seed, async members =>
+    [Fact]
+    public void A_change_is_audited_despite_faults() => Simulate<Audit>(new KvScenario
     {
-        await members.CommitAsync(new KvTxn().Put("config/color", "red"));
-        await members.DelayAsync(TimeSpan.FromSeconds(20));
-        await members.CommitAsync(new KvTxn().Put("config/color", "blue"));
-    }, state => state.Range(KeyRange.Prefix("audit/")).DistinctBy(entry => entry.Value.ToString()).Count() == 2);
+        Clients = members => members.CommitAsync(new KvTxn().IfMissing("config/color").Put("config/color", "red")),
+        Always = state => state.Count(KeyRange.Prefix("audit/")) <= 1,
+        Eventually = state => state.Count(KeyRange.Prefix("audit/")) == 1,
+    });
 
     internal static void JoinCluster(IHostApplicationBuilder builder)
     {

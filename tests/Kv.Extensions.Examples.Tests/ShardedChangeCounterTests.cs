@@ -21,9 +21,11 @@ public sealed class ShardedChangeCounterTests : KvExtensionTest
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Every_change_is_counted_once_regardless_of_the_shard_s_owner(int seed) => Simulate<ShardedChangeCounter>(
-        seed,
-        static async members =>
+    public void Every_change_is_counted_once_regardless_of_the_shard_s_owner(int seed) => Simulate<ShardedChangeCounter>(new KvScenario
+    {
+        Seeds = [seed],
+        Compacts = false,
+        Clients = static async members =>
         {
             for (var i = 0; i < 60; i++)
             {
@@ -31,8 +33,9 @@ public sealed class ShardedChangeCounterTests : KvExtensionTest
                 await members.DelayAsync(TimeSpan.FromMilliseconds(members.Next(1000)));
             }
         },
-        static state => state.Range(KeyRange.Prefix("stock/"))
-            .All(key => state.Get($"count/{key.Key.ToString()["stock/".Length..]}")?.Value.ToString() == $"{key.Version}"));
+        Eventually = static state => state.Range(KeyRange.Prefix("stock/"))
+            .All(key => state.Get($"count/{key.Key.ToString()["stock/".Length..]}")?.Value.ToString() == $"{key.Version}"),
+    });
 
     [Fact]
     public async Task Three_processes_share_the_counting_and_two_take_over_from_one_that_dies()

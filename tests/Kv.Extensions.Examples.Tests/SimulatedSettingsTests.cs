@@ -9,6 +9,8 @@ using Kv.Simulation;
 using Kv.Simulation.Extensions;
 using Xunit;
 
+#pragma warning disable CS0618 // the released overload must keep working
+
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests that simulated members have the HOCON of the test, including settings that only suit a real member.</summary>
@@ -24,6 +26,15 @@ public class SimulatedSettingsTests() : KvExtensionTest($$"""
     [Fact]
     public void Simulated_members_have_the_settings_and_serializers_of_the_test() => Simulate<Greeter>(
         1, static _ => Task.CompletedTask, static state => state.Get("greeting")?.Value.ToString() == $"hello by {nameof(GreetingSerializer)}");
+
+    [Fact]
+    public void A_scenario_s_settings_override_those_of_the_test() => Simulate<Greeter>(new KvScenario
+    {
+        Seeds = [1],
+        Hocon = "greeter.greeting = hi",
+        Clients = static _ => Task.CompletedTask,
+        Eventually = static state => state.Get("greeting")?.Value.ToString() == $"hi by {nameof(GreetingSerializer)}",
+    });
 
     [Fact]
     public async Task The_same_settings_work_for_a_single_node()

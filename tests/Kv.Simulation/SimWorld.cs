@@ -94,6 +94,12 @@ internal sealed class SimWorld
     /// <summary>Called within the turn in which a member writes a part of a leader's segment.</summary>
     public Action<SimMachine> ReceivesSegment { get; set; } = static _ => { };
 
+    /// <summary>Called when a process has its node, before the node's extensions start.</summary>
+    public Action<SimProcess> NodeStarted { get; set; } = static _ => { };
+
+    /// <summary>Called with the kind of each injected fault, and its machine's number or 0.</summary>
+    public Action<string, int> Faulted { get; set; } = static (_, _) => { };
+
     /// <summary>Called when a machine's process has ended.</summary>
     public Action<SimMachine> ProcessEnded { get; set; } = static _ => { };
 

@@ -34,8 +34,8 @@ internal sealed record ExtensionServices(
     /// <summary>Finds a root with every write acknowledged before the call.</summary>
     public required Func<CancellationToken, ValueTask<Outcome<StoreRoot>>> Read { get; init; }
 
-    /// <summary>Replicates a transaction.</summary>
-    public required Func<Requester, TxnRequest, Task<Outcome<TxnResponse>>> Commit { get; init; }
+    /// <summary>Replicates a transaction. The simulation wraps it with its faults.</summary>
+    public required Func<Requester, TxnRequest, Task<Outcome<TxnResponse>>> Commit { get; set; }
 
     /// <summary>Grants a lease with a TTL in seconds.</summary>
     public required Func<Requester, long, Task<Outcome<LeaseGrantResponse>>> Grant { get; init; }

@@ -17,13 +17,25 @@ public sealed class KvState
 {
     private readonly MvccRoot _root;
 
-    internal KvState(MvccRoot root) => _root = root;
+    internal KvState(MvccRoot root)
+        : this(root, root.CurrentRevision)
+    {
+    }
+
+    /// <param name="revision">One that the root has not compacted.</param>
+    internal KvState(MvccRoot root, long revision) => (_root, Revision) = (root, revision);
 
     /// <summary>The revision: that of the last transaction in it.</summary>
-    public long Revision => _root.CurrentRevision;
+    public long Revision { get; }
+
+    private bool IsNewest => Revision == _root.CurrentRevision;
 
     /// <summary>Reads one key; null if it does not exist.</summary>
-    public KvEntry? Get(KvBytes key) => _root.Get(key.Span) is { } version ? new KvEntry(version) : null;
+    public KvEntry? Get(KvBytes key)
+    {
+        var version = IsNewest ? _root.Get(key.Span) : _root.LiveAt(KeyRange.One(key.Span.ToArray()), Revision).FirstOrDefault();
+        return version is null ? null : new KvEntry(version);
+    }
 
     /// <summary>Reads the keys of a range in order.</summary>
     /// <param name="range">The keys.</param>
@@ -34,11 +46,11 @@ public sealed class KvState
     public KvEntry? Last(KeyRange range) => Read(new RangeQuery(range) { Limit = 1, Order = RangeOrder.Descend }) is [var last] ? last : null;
 
     /// <summary>Counts the keys of a range, in O(log n).</summary>
-    public long Count(KeyRange range) => _root.Count(range);
+    public long Count(KeyRange range) => IsNewest ? _root.Count(range) : _root.LiveAt(range, Revision).Count();
 
     private KvEntry[] Read(in RangeQuery query)
     {
-        var found = _root.Range(query).Value!.Kvs;             // the newest revision of a root is never compacted
+        var found = _root.Range(query with { Revision = IsNewest ? 0 : Revision }).Value!.Kvs;
         ValuePrefetch.Begin(found);
         var entries = new KvEntry[found.Length];
         for (var i = 0; i < entries.Length; i++)

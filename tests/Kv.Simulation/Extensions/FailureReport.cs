@@ -35,7 +35,8 @@ internal sealed class FailureReport : IDisposable
 
         if (logged.Cause is null)
         {
-            _cause = $"{logged.Message}";
+            var message = $"{logged.Message}";
+            _cause = message.Contains("reads changes too slowly", StringComparison.Ordinal) ? null : message;
         }
         else if (!Chain(logged.Cause).Any(IsCausedByFaults))
         {
@@ -51,8 +52,14 @@ internal sealed class FailureReport : IDisposable
 
     /// <summary>Returns the whole message.</summary>
     /// <param name="violation">The expectation that the run did not meet.</param>
-    public string Describe(string violation) =>
-        $"{(_cause is null ? "" : $"{_cause}\n\n")}{violation}\n\nThe last events:\n{string.Join('\n', _events.ToString().Split('\n').TakeLast(TraceLines))}";
+    /// <param name="history">If the extension has never written, the members' log follows it.</param>
+    public string Describe(string violation, ExtensionHistory history)
+    {
+        var cause = _cause is null ? "" : $"{_cause}\n\n";
+        var lastEvents = string.Join('\n', _events.ToString().Split('\n').TakeLast(TraceLines));
+        var log = history.HasWrites ? "" : $"\n\nThe extension has written nothing. The last events:\n{lastEvents}";
+        return $"{cause}{violation}\n\nThe last faults, and the extension's last writes:\n{history}{log}";
+    }
 
     /// <inheritdoc/>
     public void Dispose() => _events.Dispose();

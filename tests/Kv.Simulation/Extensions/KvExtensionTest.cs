@@ -29,10 +29,12 @@ namespace Kv.Simulation.Extensions;
 ///         await ExpectMsgAsync&lt;KvChanges>();
 ///     }
 ///
-///     [Theory, InlineData(1), InlineData(2)]
-///     public void No_change_is_missing_whatever_happens(int seed) => Simulate&lt;AuditTrail>(seed,
-///         async members => await members.CommitAsync(new KvTxn().Put("config/a", "1")),
-///         state => state.Count(KeyRange.Prefix("audit/")) > 0);
+///     [Fact]
+///     public void No_change_is_missing_whatever_happens() => Simulate&lt;AuditTrail>(new KvScenario
+///     {
+///         Clients = members => members.CommitAsync(new KvTxn().Put("config/a", "1")),
+///         Eventually = state => state.Count(KeyRange.Prefix("audit/")) > 0,
+///     });
 /// }
 /// </code></example>
 public abstract class KvExtensionTest : PatientTestKit
@@ -72,43 +74,28 @@ public abstract class KvExtensionTest : PatientTestKit
         }
     }
 
-    /// <summary>
-    /// Runs the extension on three members while processes are killed, machines lose power, disks fail and the network loses messages. The seed
-    /// determines everything.
-    /// </summary>
-    /// <remarks>
-    /// The members have the settings that were passed to the constructor, except for their names, addresses, directories, threads and loggers.
-    /// They form no Akka cluster.
-    /// </remarks>
+    /// <summary>Calls <see cref="KvSimulation.Run"/> with the settings of this test, which those of the scenario override.</summary>
+    /// <inheritdoc cref="KvSimulation.Run" path="/*[not(self::summary)]"/>
+    protected void Simulate<TExtension>(KvScenario scenario)
+        where TExtension : ActorBase
+    {
+        ArgumentNullException.ThrowIfNull(scenario);
+        KvSimulation.Run<TExtension>(scenario with { Hocon = $"{_hocon}\n{scenario.Hocon}" });
+    }
+
+    /// <summary>Runs one seed with faults of machines, disks and the network only.</summary>
     /// <typeparam name="TExtension">The actor class.</typeparam>
-    /// <param name="seed">Determines the history. The same seed always gives the same history.</param>
-    /// <param name="scenario">Writes the extension's input. It must await only the members that it is given.</param>
-    /// <param name="holds">The condition that each member's state must meet some time after the scenario and the faults have ended.</param>
-    /// <exception cref="ViolationException">The condition was not met. The message begins with the cause and ends with the last events.</exception>
+    /// <param name="seed">Determines the history.</param>
+    /// <param name="scenario">See <see cref="KvScenario.Clients"/>.</param>
+    /// <param name="holds">See <see cref="KvScenario.Eventually"/>.</param>
+    /// <exception cref="ViolationException">The condition was not met.</exception>
+    [Obsolete("Pass a KvScenario. This overload never compacts, and aims no fault at the extension's writes, so it misses common bugs.")]
     protected static void Simulate<TExtension>(int seed, Func<KvSimulation, Task> scenario, Func<KvState, bool> holds)
         where TExtension : ActorBase
     {
         // The method is static in the released API, so it finds the test's settings through xunit.
         var hocon = (Xunit.TestContext.Current.TestClassInstance as KvExtensionTest)?._hocon ?? "";
-        var run = new ScenarioRun((ulong)seed, typeof(TExtension), hocon, scenario, holds);
-        try
-        {
-            run.Run(report: null);
-        }
-        catch (ViolationException failed)
-        {
-            using var report = new FailureReport();
-            try
-            {
-                run.Run(report);
-            }
-            catch (ViolationException)
-            {
-                // The same failure as before; the seed is replayed only for its logs.
-            }
-
-            throw new ViolationException(report.Describe(failed.Message), failed);
-        }
+        new ScenarioRun(seed, typeof(TExtension), new KvScenario { Clients = scenario, Eventually = holds, Hocon = hocon }, aimsAtWrites: false).Run();
     }
 
     private static Config Configure(string hocon) => KvNode.ConfigFor(

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -6,7 +7,7 @@ using Kv.Simulation.Clients;
 
 namespace Kv.Simulation.Extensions;
 
-/// <summary>Three simulated members as the scenario of a <see cref="KvExtensionTest"/> sees them.</summary>
+/// <summary>Runs an extension on three simulated members, and gives the clients of a <see cref="KvScenario"/> access to them.</summary>
 public sealed class KvSimulation
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(7);
@@ -17,6 +18,25 @@ public sealed class KvSimulation
 
     /// <summary>Simulated time since the beginning.</summary>
     public TimeSpan Now => new(_caller.World.Timeline.Now);
+
+    /// <summary>Runs an extension under faults, once for each seed. It needs no test framework.</summary>
+    /// <typeparam name="TExtension">The actor class.</typeparam>
+    /// <exception cref="ViolationException">A condition was not met. The message has the seed, the faults and the extension's last writes.</exception>
+    /// <exception cref="ArgumentException">The scenario has no seed or no condition.</exception>
+    public static void Run<TExtension>(KvScenario scenario)
+        where TExtension : ActorBase
+    {
+        ArgumentNullException.ThrowIfNull(scenario);
+        if (scenario is { Seeds.Count: 0 } or { Always: null, Eventually: null })
+        {
+            throw new ArgumentException("A scenario needs a seed, and Always or Eventually.", nameof(scenario));
+        }
+
+        foreach (var seed in scenario.Seeds)
+        {
+            new ScenarioRun(seed, typeof(TExtension), scenario, aimsAtWrites: true).Run();
+        }
+    }
 
     /// <summary>Draws a number from the seed: 0 or more, below <paramref name="limit"/>.</summary>
     public int Next(int limit) => _caller.Random.NextInt(limit);

@@ -1,5 +1,4 @@
 using System.Runtime.ExceptionServices;
-using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Kv.Simulation.Clients;
 using Kv.Simulation.Faults;
@@ -13,26 +12,71 @@ namespace Kv.Simulation.Extensions;
 /// </summary>
 /// <param name="seed">The source of all randomness.</param>
 /// <param name="extension">The actor class.</param>
-/// <param name="hocon">The test's settings.</param>
-/// <param name="scenario">Writes the extension's input.</param>
-/// <param name="holds">The condition that each member must meet in the end.</param>
-internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func<KvSimulation, Task> scenario, Func<KvState, bool> holds)
+/// <param name="aimsAtWrites">Whether there are <see cref="WriteFaults"/>.</param>
+internal sealed class ScenarioRun(int seed, Type extension, KvScenario scenario, bool aimsAtWrites)
 {
     private static readonly TimeSpan _startUp = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _longestFaults = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan _longest = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan _recovery = TimeSpan.FromMinutes(3);
 
+    /// <summary>An extension that has not written for this long has done its work.</summary>
+    private static readonly TimeSpan _idle = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _longestWork = TimeSpan.FromSeconds(30);
+
     /// <summary>Faults that members survive without an operator: all but changes of the membership.</summary>
     private static readonly SimPlan _plan = SimPlan.Cluster with { Faults = FaultKinds.All & ~(FaultKinds.Members | FaultKinds.Lag) };
 
     /// <summary>Runs the seed.</summary>
-    /// <param name="report">Collects the trace and the extension's errors; null for a run without logs.</param>
-    /// <exception cref="ViolationException">The condition was not met.</exception>
-    public void Run(FailureReport? report) => SimThread.Run(() =>
+    /// <exception cref="ViolationException">A condition was not met.</exception>
+    public void Run()
     {
-        var random = new Prng(seed);
-        var setup = SimSetup.Draw(seed, _plan, random);
+        var history = new ExtensionHistory();
+        if (FindViolation(history, report: null) is not { } violation)
+        {
+            return;
+        }
+
+        using var report = new FailureReport();
+        _ = FindViolation(new ExtensionHistory(), report);     // the seed is replayed only for its logs
+        var replay = aimsAtWrites ? $"set Seeds = [{seed}] in the scenario" : "run the test with this seed";
+        throw new ViolationException(report.Describe($"seed {seed}: {violation.Message}\nTo replay it, {replay}.", history), violation);
+    }
+
+    private static void Intercept(SimProcess process, ExtensionHistory history, WriteFaults faults)
+    {
+        var services = process.Node!.ExtensionServices;
+        var commit = services.Commit;
+        services.Commit = (requester, txn) =>
+        {
+            var record = history.AddWrite(process.Machine.World.Timeline.Now, process.Machine.Number, txn);
+            return faults.WriteAsync(process, async () =>
+            {
+                var outcome = await commit(requester, txn).ConfigureAwait(false);
+                record(outcome);
+                return outcome;
+            });
+        };
+    }
+
+    private ViolationException? FindViolation(ExtensionHistory history, FailureReport? report)
+    {
+        try
+        {
+            Run(history, report);
+            return null;
+        }
+        catch (ViolationException violation)
+        {
+            return violation;
+        }
+    }
+
+    /// <param name="report">Collects the trace and the extension's errors; null for a run without logs.</param>
+    private void Run(ExtensionHistory history, FailureReport? report) => SimThread.Run(() =>
+    {
+        var random = new Prng((ulong)seed);
+        var setup = SimSetup.Draw((ulong)seed, _plan, random);
         var trace = report?.Trace;
         var world = new SimWorld(report is null ? setup : setup with { LogLevel = "INFO" }, random, trace)
         {
@@ -43,9 +87,14 @@ internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func
                 kv.extension-dir = ""
                 kv.extension-dispatcher.{{extension.Name}} = "akka.actor.default-dispatcher"
                 """,
-            UserHocon = hocon,
+            UserHocon = scenario.Hocon,
             Logged = report is null ? null : report.Add,
         };
+        var checks = new ScenarioChecks(scenario);
+        var writes = new WriteFaults(world, new Prng(~(ulong)seed), (uint)seed, scenario.Compacts ? () => checks.Checked : null);
+        world.AfterTurn = checks.CheckAlways;
+        world.NodeStarted = process => Intercept(process, history, writes);
+        world.Faulted = (kind, machine) => history.AddFault(world.Timeline.Now, machine, kind);
         try
         {
             foreach (var machine in world.Machines)
@@ -54,20 +103,29 @@ internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func
             }
 
             Must(AllServe, _startUp, "serve");
-            var faults = new FaultInjector(world, _plan.Faults, random.Fork());
+
+            // Under the machines' faults the members are often down. Every other seed leaves them out, so that more writes meet each other.
+            var hasMachineFaults = !aimsAtWrites || seed % 2 == 0;
+            var faults = new FaultInjector(world, hasMachineFaults ? _plan.Faults : default, random.Fork());
             faults.Begin();
-            var work = scenario(new KvSimulation(new SimCaller(world, 1, random.Fork())));
+            writes.IsOn = aimsAtWrites;
+            var work = scenario.Clients(new KvSimulation(new SimCaller(world, 1, random.Fork())));
             RunUntil(() => work.IsCompleted, _longestFaults);                  // some seeds have no majority for long enough to make progress
             faults.End();
+            WaitUntilIdle();
+            writes.IsOn = false;
             trace?.Write("the faults end");
             Must(() => work.IsCompleted, _longest, "bring the scenario to its end");
-            if (work.IsFaulted)
+            if (work.Exception?.InnerException is { } thrown)
             {
-                ExceptionDispatchInfo.Throw(work.Exception.InnerException!);
+                ExceptionDispatchInfo.Throw(aimsAtWrites ? new ViolationException($"the clients have failed: {thrown.Message}", thrown) : thrown);
             }
 
             Must(AllServe, _recovery, "serve again");
-            Must(() => world.Used.All(Holds), _recovery, "bring the state to what the test expects");
+            Must(() => scenario.Eventually is not null || history.HasWrites, _recovery, "get a write from the extension");
+            Must(Holds, _recovery, "bring the state to what the test expects");
+            WaitUntilIdle();                                   // a late or repeated write may still spoil it
+            Must(Holds, _recovery, "keep the state that the test expects");
             ThrowIfStray();
             return true;
         }
@@ -78,7 +136,13 @@ internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func
 
         bool AllServe() => world.Used.All(static machine => machine.IsServing);
 
-        bool Holds(SimMachine machine) => machine.Process?.Node is { } node && holds(node.Context.State);
+        bool Holds() => world.Used.All(checks.HoldsEventually);
+
+        void WaitUntilIdle()
+        {
+            var began = world.Timeline.Now;
+            RunUntil(() => !aimsAtWrites || (!writes.IsActive && world.Timeline.Now - Math.Max(began, history.LastWrite) > _idle.Ticks), _longestWork);
+        }
 
         void ThrowIfStray()
         {
@@ -86,7 +150,7 @@ internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func
             {
                 report?.DiscardCause();
                 throw new ViolationException(
-                    $"seed {seed}: code ran on another thread, so the seed does not determine the run. "
+                    "code ran on another thread, so the seed does not determine the run. "
                     + "Await nothing but the members and the extension's context, "
                     + $"so neither Task.Run nor Task.Delay without its Clock:\n{stray}");
             }
@@ -104,7 +168,7 @@ internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func
         {
             if (!RunUntil(so, within))
             {
-                throw new ViolationException($"seed {seed}: within {within} of simulated time the members did not {what}");
+                throw new ViolationException($"within {within} of simulated time the members did not {what}{checks.Reason}");
             }
         }
     });

@@ -355,6 +355,7 @@ internal sealed class FaultInjector
     {
         _counts[kind] = _counts.GetValueOrDefault(kind) + 1;
         _world.Happened(Happening.Fault, Fingerprint.Of(kind), machine, 0);
+        _world.Faulted(kind, machine);
         _world.Trace?.Write(machine == 0 ? $"FAULT {kind}" : $"n{machine} FAULT {kind}");
     }
 }

@@ -488,6 +488,7 @@ internal sealed class SimMachine
                     }),
             });
             process.Node = node;
+            World.NodeStarted(process);
             Refusal = null;                                    // it has started over on the present disk: the old disk must not be restored now
             Self = node.Status.Self;
             var published = await node.PublishAsync();
