@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Serialization;
 using Kv.Actors.Events;
 using Kv.Client.Administration;
+using Kv.Client.Connections;
 using Kv.Client.Watching;
 
 namespace Kv.Client.Akka;
@@ -12,7 +13,10 @@ namespace Kv.Client.Akka;
 internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits) : IEventStore
 {
     private const int KeysAtOnce = 64;
-    private const int LargestAnswerBytes = 4 << 20;
+    private const int ReadsAtOnce = 8;
+
+    /// <summary>The last write that was refused for lack of space, with a false condition. It tests a tenant's quota, which has no alarm.</summary>
+    private volatile EventStoreWrite? _probe;
 
     /// <summary>Creates the store of a plug-in.</summary>
     /// <param name="system">The actor system, which holds the clients.</param>
@@ -29,6 +33,9 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
             new EventStoreLimits((int)(config.GetByteSize("max-batch-bytes", 512 * 1024) ?? 512 * 1024), config.GetInt("max-txn-ops", 128)));
     }
 
+    /// <summary>Whether changes are read ahead. That hides a slow reader from the watch's lag, so it is for projections, which report their own.</summary>
+    public bool MergesChanges { get; set; }
+
     /// <inheritdoc/>
     public object Connection => client;
 
@@ -41,6 +48,81 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     /// <inheritdoc/>
     public Task<EventStoreCommit> CommitAsync(IReadOnlyList<EventStoreWrite> writes) => CallAsync(async () =>
     {
+        try
+        {
+            return await SendAsync(writes).ConfigureAwait(false);
+        }
+        catch (KvNoSpaceException refusal) when (KindOf(refusal) != EventStoreFailure.Full && writes is [{ Puts.Count: > 0 } write])
+        {
+            var probe = new EventStoreWrite { Conditions = { (write.Puts[0].Key, long.MaxValue) } };
+            probe.Puts.AddRange(write.Puts.Select(static put => (put.Key, ReadOnlyMemory<byte>.Empty)));
+            _probe = probe;
+            throw;
+        }
+    });
+
+    /// <inheritdoc/>
+    public Task<EventStorePage> ReadAsync(EventStoreQuery query, CancellationToken cancel) => CallAsync(async () =>
+    {
+        var options = new KvReadOptions { Limit = query.Limit, Descending = query.Descending, KeysOnly = query.KeysOnly };
+        var request = options.ToRequest(KvRange.Between(query.From.AsMemory(), query.End.AsMemory()));
+        var page = await BoundedReads.ListAsync(client.Connection, request, cancel).ConfigureAwait(false);
+        return new EventStorePage([.. page.Kvs.Select(static found => EntryOf(new KvEntry(found)))], page.More, page.Header.Revision);
+    });
+
+    /// <inheritdoc/>
+    public Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(
+        IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false) => CallAsync(async () =>
+    {
+        var (entries, revision, options) = (new List<EventStoreEntry?>(), 0L, new KvReadOptions { KeysOnly = keysOnly });
+        foreach (var part in Split(keys))
+        {
+            var found = await client.Transaction().Then([.. part.Select(key => KvOperation.Get(key.AsMemory(), options))])
+                .CommitAsync(cancel).ConfigureAwait(false);
+            entries.AddRange(found.Select(static read => read.Entries is [var entry] ? EntryOf(entry) : default(EventStoreEntry?)));
+            revision = found.Revision;
+        }
+
+        return (entries.ToArray(), revision);
+    });
+
+    /// <inheritdoc/>
+    public Task<EventStoreEntry?[]> GetFirstAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel) => CallAsync(async () =>
+    {
+        var parts = Split(keys).Take(ReadsAtOnce).ToList();
+        var reads = await Task.WhenAll(parts.Select(part => BoundedReads.GetFirstAsync(client.Connection, part, cancel))).ConfigureAwait(false);
+        var complete = reads.TakeWhile((read, i) => read.Length == parts[i].Length).Count();
+        var entries = reads.Take(complete + 1).SelectMany(static read => read);
+        return entries.Select(static entry => entry is null ? default(EventStoreEntry?) : EntryOf(entry)).ToArray();
+    });
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, CancellationToken cancel) =>
+        MergesChanges ? ReadAhead.MergeAsync(WatchAsync(prefix, from, CancellationToken.None), cancel) : WatchAsync(prefix, from, cancel);
+
+    /// <inheritdoc/>
+    public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => CallAsync(async () =>
+    {
+        var hasAlarm = await HasAlarmAsync(cancel).ConfigureAwait(false);
+        if (!hasAlarm && _probe is { } probe)
+        {
+            await SendAsync([probe]).ConfigureAwait(false);
+            _probe = null;
+        }
+
+        return hasAlarm;
+    });
+
+    /// <inheritdoc/>
+    public TaskCompletionSource<T> Promise<T>() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <inheritdoc/>
+    public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Task.Delay(span, cancel);
+
+    private IEnumerable<byte[][]> Split(IReadOnlyList<byte[]> keys) => keys.Chunk(Math.Min(KeysAtOnce, limits.Operations));
+
+    private async Task<EventStoreCommit> SendAsync(IReadOnlyList<EventStoreWrite> writes)
+    {
         if (writes is [var single])
         {
             var one = await TransactionOf(single, limits.Operations).CommitOrAbandonAsync().ConfigureAwait(false);
@@ -50,58 +132,22 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
         var done = await client.Transaction().Then([.. writes.Select(write => KvOperation.Nested(TransactionOf(write, limits.Operations - writes.Count)))])
             .CommitOrAbandonAsync().ConfigureAwait(false);
         return new EventStoreCommit(done.Revision, [.. done.Select(static one => one.Nested!.Succeeded)]);
-    });
+    }
 
-    /// <inheritdoc/>
-    public Task<EventStorePage> ReadAsync(EventStoreQuery query, CancellationToken cancel) => CallAsync(async () =>
-    {
-        var found = await client.ListAsync(
-            KvRange.Between(query.From.AsMemory(), query.End.AsMemory()),
-            new KvReadOptions { Limit = query.Limit, Descending = query.Descending, KeysOnly = query.KeysOnly }, cancel).ConfigureAwait(false);
-        return new EventStorePage([.. found.Select(EntryOf)], found.HasMore, found.Revision);
-    });
-
-    /// <inheritdoc/>
-    public Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(
-        IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false) => CallAsync(async () =>
-    {
-        var (entries, revision, options) = (new EventStoreEntry?[keys.Count], 0L, new KvReadOptions { KeysOnly = keysOnly });
-        for (var (at, some) = (0, Math.Min(KeysAtOnce, limits.Operations)); at < keys.Count;)
-        {
-            var part = keys.Skip(at).Take(some).ToList();
-            var found = await client.Transaction().Then([.. part.Select(key => KvOperation.Get(key.AsMemory(), options))])
-                .CommitAsync(cancel).ConfigureAwait(false);
-            var bytes = 0L;
-            for (var i = 0; i < part.Count; i++)
-            {
-                entries[at + i] = found[i].Entries is [var entry] ? EntryOf(entry) : null;
-                bytes += entries[at + i]?.Value.Length ?? 0;
-            }
-
-            // Large events are read a few at a time.
-            (at, revision, some) = (at + part.Count, found.Revision, bytes > LargestAnswerBytes ? Math.Max(1, some / 2) : some);
-        }
-
-        return (entries, revision);
-    });
-
-    /// <inheritdoc/>
-    public async IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, [EnumeratorCancellation] CancellationToken cancel)
+    private async IAsyncEnumerable<EventStoreChanges> WatchAsync(byte[] prefix, long from, [EnumeratorCancellation] CancellationToken cancel)
     {
         // WatchBatchesAsync would read the whole range into memory after a compaction.
         var watcher = new Watcher(client.Connection, KvRange.Prefix(prefix.AsMemory()), new KvWatchOptions { FromRevision = from });
         await foreach (var batch in watcher.FollowAsync(cancel).ConfigureAwait(false))
         {
-            yield return new EventStoreChanges(
-                batch.Revision, [.. batch.Where(static change => change.Kind == KvEventKind.Put).Select(static change => EntryOf(change.Entry))],
-                    IsReset: false);
+            var puts = batch.Where(static change => change.Kind == KvEventKind.Put).Select(static change => EntryOf(change.Entry));
+            yield return new EventStoreChanges(batch.Revision, [.. puts], IsReset: false);
         }
 
         yield return new EventStoreChanges(0, [], IsReset: true);
     }
 
-    /// <inheritdoc/>
-    public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => CallAsync(async () =>
+    private async Task<bool> HasAlarmAsync(CancellationToken cancel)
     {
         try
         {
@@ -111,13 +157,7 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
         {
             return false;                                      // the plug-ins do not require the permission to list alarms
         }
-    });
-
-    /// <inheritdoc/>
-    public TaskCompletionSource<T> Promise<T>() => new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    /// <inheritdoc/>
-    public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Task.Delay(span, cancel);
+    }
 
     private static EventStoreEntry EntryOf(KvEntry entry) =>
         new(entry.Key.Memory, entry.Value.Memory, entry.ModRevision, entry.CreateRevision);

@@ -2,6 +2,7 @@ extern alias client;
 extern alias member;
 
 using client::Kv.Actors.Events;
+using Kv.Client.Akka;
 using Member = member::Kv.Actors.Events;
 
 namespace Kv.Hosting;
@@ -38,11 +39,15 @@ internal sealed class MemberEventAdapter(Member.IEventStore store) : IEventStore
     public async Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false)
     {
         var (entries, revision) = await CallAsync(store.GetAsync(keys, cancel, keysOnly)).ConfigureAwait(false);
-        return ([.. entries.Select(static entry => entry is { } found ? Convert(found) : default(EventStoreEntry?))], revision);
+        return ([.. entries.Select(Convert)], revision);
     }
 
+    public async Task<EventStoreEntry?[]> GetFirstAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel) =>
+        [.. (await CallAsync(store.GetFirstAsync(keys, cancel)).ConfigureAwait(false)).Select(Convert)];
+
     public IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, CancellationToken cancel) =>
-        store.ChangesAsync(prefix, from, cancel).Select<Member.EventStoreChanges, EventStoreChanges>(ConvertAsync);
+        ReadAhead.MergeAsync(
+            store.ChangesAsync(prefix, from, CancellationToken.None).Select<Member.EventStoreChanges, EventStoreChanges>(ConvertAsync), cancel);
 
     public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => CallAsync(store.IsOutOfSpaceAsync(cancel));
 
@@ -73,6 +78,8 @@ internal sealed class MemberEventAdapter(Member.IEventStore store) : IEventStore
     }
 
     private static EventStoreEntry Convert(Member.EventStoreEntry entry) => new(entry.Key, entry.Value, entry.ModRevision, entry.CreateRevision);
+
+    private static EventStoreEntry? Convert(Member.EventStoreEntry? entry) => entry is { } found ? Convert(found) : null;
 
     private static Member.EventStoreWrite Convert(EventStoreWrite write)
     {

@@ -20,6 +20,31 @@ internal static class Orders
         system.Stop(actor);
     }
 
+    /// <summary>Deletes the events up to a number.</summary>
+    public static async Task DeleteAsync(ActorSystem system, string id, long to)
+    {
+        var journal = Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(KvHostingExtensions.JournalPath);
+        await journal.Ask<DeleteMessagesSuccess>(asker => new DeleteMessagesTo(id, to, asker), PatientTestKit.Patience, CancellationToken.None);
+    }
+
+    /// <summary>Returns the items that an actor recovers.</summary>
+    public static Task<string> RecoverAsync(ActorSystem system, string id) =>
+        system.ActorOf(Props.Create(() => new Reader(id))).Ask<string>(Done.Instance, PatientTestKit.Patience);
+
+    private sealed class Reader : ReceivePersistentActor
+    {
+        public Reader(string id)
+        {
+            var items = new List<string>();
+            PersistenceId = id;
+            JournalPluginId = KvHostingExtensions.JournalPath;
+            Recover<Ordered>(ordered => items.Add(ordered.Item));
+            Command<Done>(_ => Sender.Tell(string.Join(' ', items)));
+        }
+
+        public override string PersistenceId { get; }
+    }
+
     private sealed class Customer : ReceivePersistentActor
     {
         public Customer(string id)

@@ -153,7 +153,7 @@ public sealed class ProjectionTests
         (string Value, string Reason)[] offsets =
         [
             ("17", "cannot be read"),
-            ("""{"version":2}""", "needs a later release"),
+            ("""{"version":3}""", "needs a later release"),
             ("""{"version":1,"tag":null,"offset":0}""", "belongs to all events"),
             ("""{"version":1,"tag":"order","offset":99999999999}""", "not one of this store"),
         ];

@@ -70,6 +70,32 @@ public sealed class TelemetryTests : IDisposable
             "journal write akka.persistence.id=embedded-anna");
     }
 
+    [Theory]
+    [InlineData("unreadable", "17")]
+    [InlineData("unowned", """{"version":2,"tag":"order","offset":0,"projection":2}""")]
+    public async Task A_projection_that_handles_nothing_reports_its_oldest_event_and_starts_no_trace(string name, string offset)
+    {
+        await using var server = await KvTestServer.StartAsync();
+        await using var kv = new KvClient(server.Url);
+        await using var writer = await TestHost.StartAsync(akka => akka.WithKvPersistence(server.Url));
+        await kv.PutAsync($"akka/projections/{name}/offset", offset);
+        await Orders.PersistAsync(writer.System, "anna", "tea");
+        var traced = 0;
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = static source => source.Name == "Kv.Client",
+            ActivityStarted = call => traced += Equals(call.GetTagItem("server.port"), new Uri(server.Url).Port) ? 1 : 0,
+        };
+        ActivitySource.AddActivityListener(listener);
+
+        await using var node = await TestHost.StartAsync(akka => akka
+            .WithKvPersistence(server.Url).WithKvProjection(name, Orders.Tag, ProjectionTests.CountAsync));
+        await ExpectAsync($"projection.lag projection={name}: [1-9]");
+        Assert.Equal(0, traced);
+        await kv.GetAsync("a");
+        Assert.Equal(1, traced);
+    }
+
     [Fact]
     public async Task A_watch_whose_reader_is_stuck_lags()
     {

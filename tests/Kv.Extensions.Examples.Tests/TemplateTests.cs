@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Kv.Extensions.Examples.Tests.Containers;
+using Kv.Extensions.Examples.Tests.Routines;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
@@ -43,6 +44,10 @@ public sealed class TemplateTests : IDisposable
         await AssertCartsSurviveARestartAsync(Path.Combine(shop, "App"));
 
         // In the same test, because packing and building take most of the time.
+        Prerequisites.Require("postgres");
+        await RunAsync("cp -r my-shop routines");
+        await RunRoutinesAsync(Path.Combine(_folder.FullName, "routines", "App"));
+
         Prerequisites.Require("network-namespaces");
         var entryPoint = File.ReadLines(Path.Combine(shop, "Dockerfile")).Last().Split('"')[1];
         await using var containers = new ContainerScenario(Path.Combine(shop, "App", "bin", "Debug", "net10.0", $"{entryPoint}.dll"), _folder.FullName);
@@ -54,8 +59,15 @@ public sealed class TemplateTests : IDisposable
     {
         using var packages = JsonDocument.Parse(File.ReadAllText(Path.Combine(ReleaseFolder.Root, "build", "Packages.slnf")));
         Assert.All(packages.RootElement.GetProperty("solution").GetProperty("projects").EnumerateArray(), static project => Assert.Contains(
-            XDocument.Load(Path.Combine(ReleaseFolder.Root, project.GetString()!)).Descendants("Description"),
+            XDocument.Load(Path.Combine(ReleaseFolder.Root, project.GetString()!.Replace('\\', '/'))).Descendants("Description"),
             static description => description.Parent!.Attribute("Condition") is null));
+    }
+
+    private async Task RunRoutinesAsync(string app)
+    {
+        await using var server = await KvServer.StartAsync();
+        using var postgres = await PostgresServer.StartAsync(Path.GetTempPath());
+        await new TemplateRoutines(_folder, app, server, postgres).RunAsync();
     }
 
     private void AssertPackagesAreDescribed() => Assert.All(Directory.GetFiles(Path.Combine(_folder.FullName, "release", "nuget"), "*.nupkg"), static path =>
@@ -65,6 +77,8 @@ public sealed class TemplateTests : IDisposable
         var metadata = manifest.ReadToEnd();
         Assert.DoesNotContain("Package Description", metadata, StringComparison.Ordinal);
         Assert.Contains($"<projectUrl>{ReleaseFolder.ProjectUrl}</projectUrl>", metadata, StringComparison.Ordinal);
+        Assert.DoesNotMatch("""dependency id="Kv[^"]*" version="(?!\[[\d.]+\])""", metadata);
+        Assert.DoesNotMatch("""dependency id="Akka[^"]*" version="(?!\[[\d.]+, 1.6.0\))""", metadata);
         var hasCode = package.Entries.Any(static entry => entry.Name.EndsWith(".dll", StringComparison.Ordinal));
         Assert.Equal(hasCode, File.Exists(Path.ChangeExtension(path, "snupkg")));
 

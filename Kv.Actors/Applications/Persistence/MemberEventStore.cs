@@ -61,18 +61,28 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
             throw Failure(found.Error);
         }
 
+        var all = found.Value.Kvs;
+        var taken = query.KeysOnly || query.Limit == 0 ? all : all[..CountWithinLimit(all)];
         if (!query.KeysOnly)
         {
-            ValuePrefetch.Begin(found.Value.Kvs);
+            ValuePrefetch.Begin(taken);
         }
 
-        var entries = new EventStoreEntry[found.Value.Kvs.Length];
+        var entries = new EventStoreEntry[taken.Length];
         for (var i = 0; i < entries.Length; i++)
         {
-            entries[i] = EntryOf(found.Value.Kvs[i], query.KeysOnly);
+            entries[i] = EntryOf(taken[i], query.KeysOnly);
         }
 
-        return new EventStorePage(entries, found.Value.More, root.CurrentRevision);
+        return new EventStorePage(entries, found.Value.More || taken.Length < all.Length, root.CurrentRevision);
+    }
+
+    /// <inheritdoc/>
+    public async Task<EventStoreEntry?[]> GetFirstAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel)
+    {
+        var root = await RootAsync(0, cancel).ConfigureAwait(false);
+        var all = keys.Select(key => root.Get(key)).ToArray();
+        return [.. all.Take(CountWithinLimit(all)).Select(static found => found is null ? default(EventStoreEntry?) : EntryOf(found))];
     }
 
     /// <inheritdoc/>
@@ -180,6 +190,17 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
         }
 
         return request;
+    }
+
+    private static int CountWithinLimit(ReadOnlySpan<KeyVersion?> versions)
+    {
+        var count = 0;
+        for (var bytes = 0L; count < versions.Length && bytes < IEventStore.ReadBytes; count++)
+        {
+            bytes += versions[count]?.ValueLength ?? 0;
+        }
+
+        return count;
     }
 
     private static ByteString Wrap(byte[] bytes) => UnsafeByteOperations.UnsafeWrap(bytes);

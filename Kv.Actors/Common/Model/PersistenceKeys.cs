@@ -11,6 +11,8 @@ namespace Kv.Actors.Model;
 ///  akka/persistence-ids/PID, akka/writers/PID         one per persistent actor   store quota
 ///  akka/imports/PID                                   one per imported actor     store quota
 ///  akka/projections/NAME/…, akka/read-models/NAME/…   a projection               store quota
+///  akka/held-events/NAME/…, akka/skipped-events/…     a projection               store quota
+///  akka/deleted-tags/TAG                              one per tag                store quota
 /// </code>
 /// This file is also compiled into the client's assembly.
 /// </remarks>
@@ -48,6 +50,15 @@ internal static class PersistenceKeys
 
     /// <summary>The keys that the handlers of projections write.</summary>
     public const string ReadModels = "akka/read-models/";
+
+    /// <summary>The deletions that wait for a projection.</summary>
+    public const string Held = "akka/held-events/";
+
+    /// <summary>The events that projections have skipped.</summary>
+    public const string Skipped = "akka/skipped-events/";
+
+    /// <summary>A key for each tag of which an event was removed.</summary>
+    public const string DeletedTags = "akka/deleted-tags/";
 
     /// <summary>Returns the account that a key's bytes belong to.</summary>
     public static SpaceAccount AccountOf(ReadOnlySpan<byte> key)

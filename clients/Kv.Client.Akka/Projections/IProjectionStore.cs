@@ -26,6 +26,15 @@ internal interface IProjectionLease : IAsyncDisposable
     /// <summary>Whether it is still held. After a pause of the process, this may be false before <see cref="Lost"/> is cancelled.</summary>
     bool IsHeld { get; }
 
+    /// <summary>Call it before the application's code, whose effects the store cannot fence.</summary>
+    void ThrowIfLost()
+    {
+        if (!IsHeld)
+        {
+            throw new ProjectionFencedException();
+        }
+    }
+
     /// <summary>Puts a key with this lease, if it still has a revision.</summary>
     Task<bool> TryPutAsync(byte[] key, byte[] value, long revision, CancellationToken cancel);
 }

@@ -39,6 +39,22 @@ public sealed class KvProjection
         return registry.Get((ExtendedActorSystem)system, name);
     }
 
+    /// <summary>Removes a projection that no process registers any more: its keys, its read model, and the deleted events that only it has held.</summary>
+    /// <remarks>It may be repeated, also after an interruption.</remarks>
+    /// <example><code>await KvProjection.RemoveAsync(system, "old-sales");</code></example>
+    /// <param name="system">An actor system with the projection's journal.</param>
+    /// <param name="name">The projection's name.</param>
+    /// <param name="readJournal">Its <see cref="KvProjectionOptions.ReadJournal"/>.</param>
+    /// <param name="cancellationToken">Interrupts the removal.</param>
+    /// <returns>False if a process still runs it. Nothing is changed then.</returns>
+    public static Task<bool> RemoveAsync(
+        ActorSystem system, string name, string readJournal = KvReadJournal.Identifier, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        var (store, journal) = ProjectionRegistry.Open((ExtendedActorSystem)system, new KvProjectionOptions { Name = name, ReadJournal = readJournal });
+        return CallAsync(new ProjectionCleanup(store, journal.Keys, name).RemoveAsync(cancellationToken));
+    }
+
     /// <summary>Reads a key of the read model; null if it does not exist.</summary>
     public async Task<KvBytes?> GetAsync(KvBytes key, CancellationToken cancellationToken = default)
     {
@@ -67,14 +83,21 @@ public sealed class KvProjection
     }
 
     /// <summary>Deletes the offset and the read model in the store. The projection then handles all events again.</summary>
-    public Task ResetAsync(CancellationToken cancellationToken = default)
+    /// <exception cref="InvalidOperationException">A higher version has taken over, whose read model this process could not rebuild.</exception>
+    public async Task ResetAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        var state = await CallAsync(ProjectionState.ReadAsync(_projection, _projection.Patient, cancellationToken)).ConfigureAwait(false);
+        if (state.IsSuperseded)
+        {
+            throw new InvalidOperationException($"The projection {_projection.Options.Name} has a higher version than this process, which cannot reset it.");
+        }
+
         var keys = _projection.Keys;
         var reset = new EventStoreWrite();
         reset.Deletes.Add((keys.Offset, null));
         reset.Deletes.Add((keys.Model, EventKeys.After(keys.Model)));
-        return CallAsync(_projection.Patient.CommitPatientlyAsync(reset, cancellationToken));
+        await CallAsync(_projection.Patient.CommitPatientlyAsync(reset, cancellationToken)).ConfigureAwait(false);
     }
 
     /// <summary>Waits until the projection has committed every event that was stored before this call.</summary>
@@ -113,6 +136,6 @@ public sealed class KvProjection
     private async Task<bool> HasReachedAsync(long offset, CancellationToken cancel)
     {
         var (found, _) = await CallAsync(_projection.Patient.GetAsync([_projection.Keys.Offset], cancel)).ConfigureAwait(false);
-        return found[0] is { } stored && _projection.Keys.DecodeOffset(stored) >= offset;
+        return _projection.Keys.DecodeOffset(found[0]) >= offset;
     }
 }

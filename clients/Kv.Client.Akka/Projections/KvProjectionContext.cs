@@ -16,11 +16,12 @@ namespace Kv.Client.Akka;
 /// </code></example>
 public sealed class KvProjectionContext
 {
-    private readonly ReadModel _model;
+    private readonly ReadModel? _model;
     private readonly Dictionary<KvBytes, KvBytes?> _writes = [];
     private bool _isClosed;
 
-    internal KvProjectionContext(ReadModel model, IServiceProvider services, CancellationToken cancellationToken)
+    /// <param name="model">Null for a projection that has its offset in its own database.</param>
+    internal KvProjectionContext(ReadModel? model, IServiceProvider services, CancellationToken cancellationToken)
     {
         _model = model;
         Services = services;
@@ -38,14 +39,14 @@ public sealed class KvProjectionContext
     {
         lock (_writes)
         {
-            ThrowIfClosed();
+            ThrowIfUnusable();
             if (_writes.TryGetValue(key, out var written))
             {
                 return ValueTask.FromResult(written);
             }
         }
 
-        return _model.GetAsync(key, CancellationToken);
+        return _model!.GetAsync(key, CancellationToken);
     }
 
     /// <summary>Sets a key.</summary>
@@ -68,13 +69,18 @@ public sealed class KvProjectionContext
     {
         lock (_writes)
         {
-            ThrowIfClosed();
+            ThrowIfUnusable();
             _writes[key.Span] = value;                         // copies the key, whose buffer the caller may reuse before the commit
         }
     }
 
-    private void ThrowIfClosed()
+    private void ThrowIfUnusable()
     {
+        if (_model is null)
+        {
+            throw new InvalidOperationException("A projection with LoadOffset has no read model in the store, which could not commit with its offset.");
+        }
+
         if (_isClosed)
         {
             throw new InvalidOperationException("The handler of this event has returned. Await all work that uses its context.");

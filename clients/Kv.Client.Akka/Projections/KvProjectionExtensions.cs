@@ -30,14 +30,52 @@ public static class KvProjectionExtensions
         this AkkaConfigurationBuilder builder, string name, string? tag, Func<EventEnvelope, KvProjectionContext, Task> handler) =>
         builder.WithKvProjection(new KvProjectionOptions { Name = name, Tag = tag }, handler);
 
-    /// <summary>Registers a projection that reads another journal, or clears an external read model at a reset.</summary>
+    /// <summary>Registers a projection with options, such as its version.</summary>
     /// <exception cref="ArgumentException">The name or the tag is empty or too long, or the name is taken.</exception>
     public static AkkaConfigurationBuilder WithKvProjection(
         this AkkaConfigurationBuilder builder, KvProjectionOptions options, Func<EventEnvelope, KvProjectionContext, Task> handler)
     {
+        ArgumentNullException.ThrowIfNull(handler);
+        return Register(builder, options, new ProjectionHandler(HandleEachAsync, TakesBatches: false));
+
+        async Task HandleEachAsync(KvProjectionBatch batch, KvProjectionContext context)
+        {
+            foreach (var envelope in batch.Events)
+            {
+                await handler(envelope, context).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Registers a projection whose handler gets all events that wait, up to 1,000 and about 4 MiB.</summary>
+    /// <remarks>A batch that fails is retried in halves, until the failing event is alone.</remarks>
+    /// <example><code>
+    /// var options = new KvProjectionOptions
+    /// {
+    ///     Name = "latest",
+    ///     OnReset = _ => File.WriteAllTextAsync("offset", ""),
+    ///     LoadOffset = _ => File.ReadAllTextAsync("offset"),
+    /// };
+    /// builder.Services.AddAkka("shop", akka => akka.WithKvBatchProjection(options, (batch, _) => File.WriteAllTextAsync("offset", batch.Offset)));
+    /// </code></example>
+    /// <exception cref="ArgumentException">An option is invalid, or the name is taken.</exception>
+    public static AkkaConfigurationBuilder WithKvBatchProjection(
+        this AkkaConfigurationBuilder builder, KvProjectionOptions options, Func<KvProjectionBatch, KvProjectionContext, Task> handler)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        return Register(builder, options, new ProjectionHandler(handler, TakesBatches: true));
+    }
+
+    private static AkkaConfigurationBuilder Register(AkkaConfigurationBuilder builder, KvProjectionOptions options, ProjectionHandler handler)
+    {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(handler);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.Version);
+        if (options.LoadOffset is not null && (options.OnReset is null || !handler.TakesBatches))
+        {
+            throw new ArgumentException("LoadOffset needs WithKvBatchProjection, and an OnReset that clears the read model and its offset.", nameof(options));
+        }
+
         CheckNames(options);
         var registry = builder.Setups.OfType<ProjectionRegistry>().FirstOrDefault() ?? new ProjectionRegistry();
         registry.Add(options, handler);

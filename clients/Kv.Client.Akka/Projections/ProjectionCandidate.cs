@@ -1,53 +1,97 @@
 using System.Text;
 using Akka.Event;
+using Kv.Actors.Events;
+using Kv.Client.Connections;
 
 namespace Kv.Client.Akka;
 
 /// <summary>A process's part in a projection: it polls the owner key, and runs the projection when no other process does.</summary>
 /// <remarks>A cluster singleton would need an Akka cluster, and would not start while the oldest node lacks a newly deployed projection.</remarks>
 /// <param name="node">Identifies this process to an operator.</param>
-internal sealed class ProjectionCandidate(ProjectionDefinition projection, string node, ILoggingAdapter log)
+internal sealed class ProjectionCandidate(ProjectionDefinition projection, string node)
 {
     private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _ttl = TimeSpan.FromSeconds(5);
 
     private volatile ProjectionOwner? _owner;
+    private volatile ProjectionState? _state;
     private volatile string? _storeProblem;
     private volatile string? _publishedProblem;
+    private volatile string? _cleanupProblem;
+    private long _checkedRegistration;
 
-    /// <summary>Why the projection makes no progress, wherever it runs; null if nothing is wrong.</summary>
-    public string? Problem => _owner?.Problem ?? _storeProblem ?? _publishedProblem;
+    /// <summary>The projection's problem, wherever it runs; null if there is none.</summary>
+    public string? Problem => Failure ?? _state?.Obstacle ?? _cleanupProblem ?? (_state is { IsIncomplete: true } ? projection.IncompleteReport : null);
+
+    private string? Failure => _owner?.Problem ?? _storeProblem ?? _publishedProblem;
+
+    /// <summary>The projection's offset if it makes no progress; otherwise null.</summary>
+    private long? StalledAt => _state switch
+    {
+        null => null,
+        { HasOwner: true, Position: not null } when Failure is null => null,
+        var state => state.Position ?? 0,
+    };
 
     public async Task RunAsync(CancellationToken stopping)
     {
+        Telemetry.EnterBackground();
+        using var lag = new ProjectionLag(projection, () => _owner?.Timestamp);
+        await Task.WhenAll(
+            RepeatAsync("use the store", PollAsync, problem => _storeProblem = problem, stopping),
+            RepeatAsync("remove deleted events", ReleaseAsync, problem => _cleanupProblem = problem, stopping),
+            RepeatAsync("measure its lag", cancel => lag.UpdateAsync(StalledAt, cancel), report: null, stopping)).ConfigureAwait(false);
+        await ResignAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Runs a step every second, and logs the first of consecutive failures.</summary>
+    private async Task RepeatAsync(string purpose, Func<CancellationToken, Task> step, Action<string?>? report, CancellationToken stopping)
+    {
+        string? problem = null;
         while (!stopping.IsCancellationRequested)
         {
             try
             {
-                await PollAsync(stopping).ConfigureAwait(false);
-                _storeProblem = null;
+                await step(stopping).ConfigureAwait(false);
+                problem = null;
             }
             catch (Exception failure)                          // catch all: a client and a member throw different types, and the polling must continue
             {
-                if (_storeProblem is null && !stopping.IsCancellationRequested)
+                if (problem is null && !stopping.IsCancellationRequested)
                 {
-                    log.Warning("The projection {0} cannot use the store, and keeps trying: {1}", projection.Options.Name, failure.Message);
+                    projection.Log.Warning("The projection {0} cannot {1}, and keeps trying: {2}", projection.Options.Name, purpose, failure.Message);
                 }
 
-                _storeProblem = $"cannot use the store: {failure.Message}";
+                problem = $"cannot {purpose}: {failure.Message}";
             }
 
+            report?.Invoke(problem);
             await Task.Delay(_pollInterval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
 
-        await ResignAsync().ConfigureAwait(false);
+    /// <summary>After a registration, all held events are checked once, because an earlier version may have had another tag.</summary>
+    private async Task ReleaseAsync(CancellationToken cancel)
+    {
+        if (_owner is not null && _state is { Position: { } position, Registration.ModRevision: var registration })
+        {
+            var before = registration == _checkedRegistration ? EventPosition.RevisionOf(position + 1) : EventKeys.MaxNumber;
+            await new ProjectionCleanup(projection.Store, projection.Journal.Keys, projection.Options.Name).ReleaseAsync(before, cancel).ConfigureAwait(false);
+            _checkedRegistration = registration;
+        }
     }
 
     private async Task PollAsync(CancellationToken cancel)
     {
+        var state = _state = await ProjectionState.ReadAsync(projection, projection.Store.Events, cancel).ConfigureAwait(false);
+        if (state.NeedsRegistration)
+        {
+            await projection.Store.Events.CommitAsync([projection.Keys.Register(state.Registration)]).ConfigureAwait(false);
+        }
+
         if (_owner is { } owner)
         {
-            var isStillOwner = await owner.CheckAsync(cancel).ConfigureAwait(false);
+            var isStillOwner = !state.IsSuperseded && await owner.CheckAsync(cancel).ConfigureAwait(false);
             if (isStillOwner)
             {
                 return;
@@ -61,9 +105,8 @@ internal sealed class ProjectionCandidate(ProjectionDefinition projection, strin
             }
         }
 
-        var (found, _) = await projection.Store.Events.GetAsync([projection.Keys.Failure], cancel).ConfigureAwait(false);
-        _publishedProblem = found[0] is { } failure ? Encoding.UTF8.GetString(failure.Value.Span) : null;
-        if (await projection.Store.FindUnownedAsync(projection.Keys.Owner, cancel).ConfigureAwait(false) is { } revision)
+        _publishedProblem = state is { IsSuperseded: true, HasOwner: false } ? null : state.Failure;
+        if (!state.IsSuperseded && await projection.Store.FindUnownedAsync(projection.Keys.Owner, cancel).ConfigureAwait(false) is { } revision)
         {
             await CampaignAsync(revision, cancel).ConfigureAwait(false);
         }
@@ -78,8 +121,8 @@ internal sealed class ProjectionCandidate(ProjectionDefinition projection, strin
             var hasWon = await lease.TryPutAsync(projection.Keys.Owner, identity, revision, cancel).ConfigureAwait(false);
             if (hasWon)
             {
-                log.Info("The projection {0} runs on this node", projection.Options.Name);
-                _owner = new ProjectionOwner(projection, lease, identity, _publishedProblem, log);
+                projection.Log.Info("The projection {0} runs on this node", projection.Options.Name);
+                _owner = new ProjectionOwner(projection, lease, identity, _publishedProblem);
                 _publishedProblem = null;
                 _owner.Start();
             }
@@ -107,7 +150,7 @@ internal sealed class ProjectionCandidate(ProjectionDefinition projection, strin
         finally
         {
             _owner = null;
-            log.Info("The projection {0} no longer runs on this node", projection.Options.Name);
+            projection.Log.Info("The projection {0} no longer runs on this node", projection.Options.Name);
         }
     }
 }

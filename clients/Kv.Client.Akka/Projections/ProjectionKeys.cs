@@ -1,63 +1,69 @@
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
 
-/// <summary>The keys of one projection, and the format of its offset.</summary>
+/// <summary>The keys of one projection, as one version of it uses them.</summary>
 /// <remarks><code>
-///  akka/projections/NAME/offset    {"version":1,"tag":"order","offset":1310721}    missing: the projection starts over
-///  akka/projections/NAME/owner     the process that runs it, and a random id       with that process's lease
-///  akka/projections/NAME/failure   why it makes no progress, for all nodes' health checks
-///  akka/read-models/NAME/KEY       written by the handler
+///  akka/projections/NAME/registration   the highest version, and its tag           makes the journal keep deleted events
+///  akka/projections/NAME/offset         a <see cref="ProjectionOffset"/>           missing or of a lower version: the projection starts over
+///  akka/projections/NAME/owner          the process that runs it, and a random id  with that process's lease
+///  akka/projections/NAME/failure        why it makes no progress, for all nodes' health checks
+///  akka/projections/NAME/incomplete     present if events were deleted before it was built
+///  akka/read-models/NAME/KEY            written by the handler
 /// </code></remarks>
 internal sealed class ProjectionKeys(EventKeys keys, KvProjectionOptions options)
 {
-    private const int Version = 1;
+    public byte[] Registration { get; } = keys.RegistrationOf(options.Name);
 
-    public byte[] Offset { get; } = [.. keys.ProjectionOf(options.Name), .. "offset"u8];
+    public byte[] Offset { get; } = keys.OffsetOf(options.Name);
 
-    public byte[] Owner { get; } = [.. keys.ProjectionOf(options.Name), .. "owner"u8];
+    public byte[] Owner { get; } = keys.OwnerOf(options.Name);
 
     public byte[] Failure { get; } = [.. keys.ProjectionOf(options.Name), .. "failure"u8];
+
+    public byte[] Incomplete { get; } = [.. keys.ProjectionOf(options.Name), .. "incomplete"u8];
 
     /// <summary>The prefix of the read model.</summary>
     public byte[] Model { get; } = keys.ReadModelOf(options.Name);
 
-    private string Advice => $"Give the projection a new name, or rebuild it by deleting the key {Encoding.UTF8.GetString(Offset)}.";
+    /// <summary>The prefix of the skipped events.</summary>
+    public byte[] Skipped { get; } = keys.SkippedBy(options.Name);
 
-    public byte[] EncodeOffset(long offset) =>
-        Encoding.UTF8.GetBytes(new JsonObject { ["version"] = Version, ["tag"] = options.Tag, ["offset"] = offset }.ToJsonString());
+    public string Advice => $"Raise the projection's Version, or rebuild it by deleting the key {Encoding.UTF8.GetString(Offset)}.";
 
-    /// <param name="stored">The key <see cref="Offset"/>.</param>
-    /// <exception cref="InvalidDataException">The value is damaged, or belongs to other events.</exception>
-    public long DecodeOffset(EventStoreEntry stored)
+    public byte[] EncodeOffset(long offset) => new ProjectionOffset(options.Version, options.Tag, offset).Encode();
+
+    /// <summary>Creates the write that registers this version. Deletions that have read the projections before it do not take effect after it.</summary>
+    /// <param name="known">The key <see cref="Registration"/>, which must be unchanged.</param>
+    public EventStoreWrite Register(EventStoreEntry? known) => new()
     {
+        Conditions = { (Registration, known?.ModRevision ?? 0) },
+        Puts = { (Registration, EncodeOffset(0)), (keys.ProjectionEpoch, default) },
+    };
+
+    /// <summary>Returns the position in the key <see cref="Offset"/>; null if this version has to start over.</summary>
+    /// <exception cref="InvalidDataException">The value is damaged, or belongs to other events.</exception>
+    public long? DecodeOffset(EventStoreEntry? stored)
+    {
+        ProjectionOffset? offset;
         try
         {
-            using var json = JsonDocument.Parse(stored.Value);
-            var version = json.RootElement.GetProperty("version").GetInt32();
-            if (version != Version)
-            {
-                throw new InvalidDataException($"Its offset has version {version}, which needs a later release.");
-            }
-
-            var tag = json.RootElement.GetProperty("tag").GetString();
-            if (tag != options.Tag)
-            {
-                throw new InvalidDataException($"Its offset belongs to {Describe(tag)}, but it is registered for {Describe(options.Tag)}. {Advice}");
-            }
-
-            // An offset is written after its event. A later one would skip events, for example after the keys were copied to another cluster.
-            var offset = json.RootElement.GetProperty("offset").GetInt64();
-            var isPossible = offset >= 0 && EventPosition.RevisionOf(offset) < stored.ModRevision;
-            return isPossible ? offset : throw new InvalidDataException($"Its offset {offset} is not one of this store. {Advice}");
+            offset = stored is { } entry ? ProjectionOffset.Decode(entry) : null;
         }
-        catch (Exception damaged) when (damaged is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
+        catch (InvalidDataException damaged)
         {
-            throw new InvalidDataException($"Its offset cannot be read: {damaged.Message} {Advice}", damaged);
+            throw new InvalidDataException($"Its offset {damaged.Message} To rebuild it, delete the key {Encoding.UTF8.GetString(Offset)}.", damaged);
         }
+
+        if (offset is null || offset.Version < options.Version)
+        {
+            return null;
+        }
+
+        return offset.Tag == options.Tag
+            ? offset.Position
+            : throw new InvalidDataException($"Its offset belongs to {Describe(offset.Tag)}, but it is registered for {Describe(options.Tag)}. {Advice}");
     }
 
     private static string Describe(string? tag) => tag is null ? "all events" : $"the tag \"{tag}\"";

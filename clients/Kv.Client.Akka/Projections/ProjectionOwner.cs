@@ -7,8 +7,7 @@ namespace Kv.Client.Akka;
 /// <summary>Runs a projection while this process has its owner key: restarts failed runs with back-off, and publishes their failures.</summary>
 /// <param name="identity">This process's value of the owner key.</param>
 /// <param name="lastProblem">The failure of the previous owner. It is reported until this one makes progress.</param>
-internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjectionLease lease, byte[] identity, string? lastProblem, ILoggingAdapter log)
-    : IAsyncDisposable
+internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjectionLease lease, byte[] identity, string? lastProblem) : IAsyncDisposable
 {
     /// <summary>After this many failures in a row another process may try, because the cause may be this one's permissions, network or version.</summary>
     private const int MaxFailures = 5;
@@ -23,6 +22,9 @@ internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjecti
     /// <inheritdoc cref="ProjectionProgress.Problem"/>
     public string? Problem => _progress.Problem;
 
+    /// <inheritdoc cref="ProjectionProgress.Timestamp"/>
+    public long? Timestamp => _progress.Timestamp;
+
     /// <summary>Whether the runs have failed so often that this process offers the projection to the others.</summary>
     public bool HasGivenUp { get; private set; }
 
@@ -34,14 +36,14 @@ internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjecti
     {
         var keys = projection.Keys;
         var attempt = _attempt;
-        var expected = attempt?.Run.OffsetRevision;
+        var expected = attempt?.Writer.OffsetRevision;
         var (found, _) = await projection.Store.Events.GetAsync([keys.Owner, keys.Offset, keys.Failure], cancel).ConfigureAwait(false);
         if (HasGivenUp || !lease.IsHeld || found[0] is not { } owner || !owner.Value.Span.SequenceEqual(identity))
         {
             return false;
         }
 
-        var hasNotCommitted = expected != ProjectionRun.Unknown && attempt?.Run.OffsetRevision == expected;
+        var hasNotCommitted = expected != ProjectionWriter.Unknown && attempt?.Writer.OffsetRevision == expected;
         if (attempt is not null && hasNotCommitted && expected != (found[1]?.ModRevision ?? 0))
         {
             await attempt.Outdated.CancelAsync().ConfigureAwait(false);
@@ -56,7 +58,6 @@ internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjecti
     {
         await _ended.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _progress.Dispose();
         _ended.Dispose();
         await lease.DisposeAsync().ConfigureAwait(false);
     }
@@ -66,23 +67,23 @@ internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjecti
         var failures = 0;
         while (!_ended.IsCancellationRequested && !HasGivenUp)
         {
-            var attempt = _attempt = new Attempt(new ProjectionRun(projection, _progress, lease, identity), new CancellationTokenSource());
+            var attempt = _attempt = new Attempt(new ProjectionWriter(projection, identity), new CancellationTokenSource());
             using var end = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token, attempt.Outdated.Token);
             var pause = _pauseWhenFenced;
             try
             {
-                await attempt.Run.RunAsync(end.Token).ConfigureAwait(false);
+                await new ProjectionRun(projection, _progress, lease, attempt.Writer).RunAsync(end.Token).ConfigureAwait(false);
             }
             catch (Exception ended) when (ended is ProjectionFencedException || end.IsCancellationRequested)
             {
-                log.Debug("A run of the projection {0} has ended: {1}", projection.Options.Name, ended.Message);
+                projection.Log.Debug("A run of the projection {0} has ended: {1}", projection.Options.Name, ended.Message);
             }
             catch (Exception failure)                          // catch all: the handler is the application's code
             {
                 failures = _progress.Problem is null ? 1 : failures + 1;
                 pause = TimeSpan.FromSeconds(1 << (failures - 1));
                 var problem = _progress.Failed(failure);
-                log.Error(failure, "The projection {0} {1} (retry in {2} s)", projection.Options.Name, problem, pause.TotalSeconds);
+                projection.Log.Error(failure, "The projection {0} {1} (retry in {2} s)", projection.Options.Name, problem, pause.TotalSeconds);
             }
 
             await Task.Delay(pause, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -113,5 +114,5 @@ internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjecti
     }
 
     /// <param name="Outdated">Ends the run, or the back-off after it, when another client has changed the offset.</param>
-    private sealed record Attempt(ProjectionRun Run, CancellationTokenSource Outdated);
+    private sealed record Attempt(ProjectionWriter Writer, CancellationTokenSource Outdated);
 }

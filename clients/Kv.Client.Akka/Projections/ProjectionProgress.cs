@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Kv.Actors.Events;
@@ -6,21 +5,24 @@ using Kv.Actors.Events;
 namespace Kv.Client.Akka;
 
 /// <summary>The progress of a projection in the process that runs it, for its health check and its telemetry. Thread-safe.</summary>
-internal sealed class ProjectionProgress : IDisposable
+internal sealed class ProjectionProgress
 {
     private const string Name = "Kv.Akka.Projections";
     private const int MaxMessageLength = 1000;
 
     private static readonly TimeSpan _stalledAfter = TimeSpan.FromMinutes(1);
 
+    /// <summary>A shorter wait may be the read of the next batch of a backlog.</summary>
+    private static readonly TimeSpan _idleAfter = TimeSpan.FromSeconds(1);
+
     /// <summary>A run that waits this long for an event has recovered, although it has committed nothing.</summary>
     private static readonly TimeSpan _recoveredAfter = TimeSpan.FromSeconds(5);
 
-    private static readonly ConcurrentDictionary<ProjectionProgress, bool> _running = new();
     private static readonly ActivitySource _source = new(Name);
-    private static readonly Meter _meter = CreateMeter();
+    private static readonly Meter _meter = new(Name);
     private static readonly Counter<long> _events = _meter.CreateCounter<long>("kv.akka.projection.events", "{event}", "Events whose offset was committed.");
     private static readonly Counter<long> _failures = _meter.CreateCounter<long>("kv.akka.projection.failures", "{failure}", "Failed attempts.");
+    private static readonly Counter<long> _skips = _meter.CreateCounter<long>("kv.akka.projection.skipped", "{event}", "Events that were skipped.");
 
     private readonly Lock _gate = new();
     private readonly KeyValuePair<string, object?> _tag;
@@ -29,22 +31,37 @@ internal sealed class ProjectionProgress : IDisposable
     private long _stepStarted;
     private StoredEvent? _current;
     private string? _failure;
+    private string? _callback;
 
     public ProjectionProgress(string name, TimeProvider clock, string? failure = null)
     {
         _failure = failure;
         _tag = new("projection", name);
         _clock = clock;
-        _running[this] = true;
         _failures.Add(0, _tag);
     }
 
     private enum Step
     {
         Starting,
-        Resetting,
+        Calling,
         Handling,
         Waiting,
+    }
+
+    public static Meter Meter => _meter;
+
+    /// <summary>The timestamp of the event that is being handled or has failed; null if there is none.</summary>
+    public long? Timestamp
+    {
+        get
+        {
+            lock (_gate)
+            {
+                var isIdle = _step == Step.Waiting && _clock.GetElapsedTime(_stepStarted) >= _idleAfter;
+                return !isIdle && _current is { Damage: null } one ? one.Record.Timestamp : null;
+            }
+        }
     }
 
     /// <summary>Why the projection makes no progress; null if it does, or has no events.</summary>
@@ -54,7 +71,7 @@ internal sealed class ProjectionProgress : IDisposable
         {
             lock (_gate)
             {
-                var isStalled = _step is Step.Handling or Step.Resetting && _clock.GetElapsedTime(_stepStarted) >= _stalledAfter;
+                var isStalled = _step is Step.Handling or Step.Calling && _clock.GetElapsedTime(_stepStarted) >= _stalledAfter;
                 return isStalled ? $"has been{Place} for more than a minute" : CurrentFailure;
             }
         }
@@ -64,18 +81,25 @@ internal sealed class ProjectionProgress : IDisposable
 
     private string Place => _step switch
     {
-        Step.Resetting => " in OnReset",
+        Step.Calling => $" in {_callback}",
         Step.Handling when _current is { } one => $" at event {one.SequenceNr} of {one.Id} (offset {one.Offset})",
         _ => "",
     };
 
     public Activity? StartBatch() => _source.StartActivity("projection batch")?.SetTag(_tag.Key, _tag.Value);
 
-    public void Resetting() => Begin(Step.Resetting, null);
+    /// <summary>Notes the call of one of the application's options.</summary>
+    public void Calling(string callback)
+    {
+        _callback = callback;
+        Begin(Step.Calling, null);
+    }
 
     public void Handling(StoredEvent one) => Begin(Step.Handling, one);
 
-    public void Waiting() => Begin(Step.Waiting, null);
+    public void Waiting() => Begin(Step.Waiting, _current);
+
+    public void Skipped(int events) => _skips.Add(events, _tag);
 
     public void Committed(int events)
     {
@@ -94,20 +118,10 @@ internal sealed class ProjectionProgress : IDisposable
         lock (_gate)
         {
             _failure = $"fails{Place}: {message}".ReplaceLineEndings(" ");
+            _current = _step == Step.Handling ? _current : null;
             _step = Step.Starting;
             return _failure;
         }
-    }
-
-    public void Dispose() => _running.TryRemove(this, out _);
-
-    private static Meter CreateMeter()
-    {
-        var meter = new Meter(Name);
-        meter.CreateObservableGauge(
-            "kv.akka.projection.lag", static () => _running.Keys.Select(static progress => progress.Lag()), "s",
-            "Age of the event that a projection is handling or failing at; 0 while it waits for events.");
-        return meter;
     }
 
     private void Begin(Step step, StoredEvent? current)
@@ -118,15 +132,6 @@ internal sealed class ProjectionProgress : IDisposable
             _step = step;
             _current = current;
             _stepStarted = _clock.GetTimestamp();
-        }
-    }
-
-    private Measurement<double> Lag()
-    {
-        lock (_gate)
-        {
-            var ticks = _current is { } one ? _clock.GetUtcNow().Ticks - one.Record.Timestamp : 0;
-            return new Measurement<double>(TimeSpan.FromTicks(Math.Max(0, ticks)).TotalSeconds, _tag);
         }
     }
 }

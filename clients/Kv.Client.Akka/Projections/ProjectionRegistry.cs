@@ -3,7 +3,6 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.DependencyInjection;
 using Akka.Event;
-using Akka.Persistence.Query;
 using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
@@ -15,7 +14,7 @@ internal sealed class ProjectionRegistry : Setup
     private readonly Dictionary<string, KvProjection> _created = new(StringComparer.Ordinal);
 
     /// <exception cref="ArgumentException">The name is taken.</exception>
-    public void Add(KvProjectionOptions options, Func<EventEnvelope, KvProjectionContext, Task> handler)
+    public void Add(KvProjectionOptions options, ProjectionHandler handler)
     {
         var isNew = _registered.TryAdd(options.Name, system => Create(system, options, handler));
         if (!isNew)
@@ -44,12 +43,19 @@ internal sealed class ProjectionRegistry : Setup
         }
     }
 
-    private static KvProjection Create(ExtendedActorSystem system, KvProjectionOptions options, Func<EventEnvelope, KvProjectionContext, Task> handler)
+    /// <exception cref="InvalidOperationException">The journal is not in the store.</exception>
+    public static (IProjectionStore Store, EventReadJournal Journal) Open(ExtendedActorSystem system, KvProjectionOptions options)
     {
         var config = system.Settings.Config.GetConfig(options.ReadJournal) ?? Config.Empty;
         var store = OpenStore(system, config) ?? throw new InvalidOperationException(
             $"The projection {options.Name} reads {options.ReadJournal}, which is not a journal in KvActors. "
                 + "Call WithKvCluster, WithKvNode or WithKvPersistence, or set KvProjectionOptions.ReadJournal.");
+        return (store, new EventReadJournal(system, config, store.Events));
+    }
+
+    private static KvProjection Create(ExtendedActorSystem system, KvProjectionOptions options, ProjectionHandler handler)
+    {
+        var (store, journal) = Open(system, options);
         var log = Logging.GetLogger(system, typeof(KvProjection));
         var defaultJournal = system.Settings.Config.GetString("akka.persistence.journal.plugin", "");
         if (options.ReadJournal == KvReadJournal.Identifier && defaultJournal != KvHostingExtensions.JournalPath)
@@ -60,9 +66,9 @@ internal sealed class ProjectionRegistry : Setup
         }
 
         var services = DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
-        var projection = new ProjectionDefinition(options, handler, store, new EventReadJournal(system, config, store.Events), services);
+        var projection = new ProjectionDefinition(options, handler, store, journal, services, log);
         var node = $"{Environment.MachineName}:{Environment.ProcessId} {system.Provider.DefaultAddress}";
-        return new KvProjection(projection, new ProjectionCandidate(projection, node, log));
+        return new KvProjection(projection, new ProjectionCandidate(projection, node));
     }
 
     private static IProjectionStore? OpenStore(ExtendedActorSystem system, Config readJournal)
@@ -75,6 +81,13 @@ internal sealed class ProjectionRegistry : Setup
         }
 
         var usesClient = readJournal.GetString("class", "").StartsWith(typeof(KvReadJournal).FullName!, StringComparison.Ordinal);
-        return usesClient ? new ClientProjectionStore(KvClients.Get(system, readJournal), ClientEventStore.Create(system, readJournal)) : null;
+        if (!usesClient)
+        {
+            return null;
+        }
+
+        var events = ClientEventStore.Create(system, readJournal);
+        events.MergesChanges = true;
+        return new ClientProjectionStore(KvClients.Get(system, readJournal), events);
     }
 }

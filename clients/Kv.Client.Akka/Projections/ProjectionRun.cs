@@ -1,116 +1,66 @@
 using System.Diagnostics;
-using System.Threading.Channels;
+using Akka.Event;
+using Akka.Persistence.Query;
 using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
 
 /// <summary>Handles events from the stored offset on, until something fails. The next run reads all of its state from the store again.</summary>
-/// <remarks>
-/// Each commit writes the read model and the offset together, on condition that the owner and the offset are unchanged. So the commit of a former owner, a
-/// repeated commit and a commit from before a reset all change nothing.
-/// </remarks>
-/// <param name="owner">This process's value of the owner key.</param>
-internal sealed class ProjectionRun(ProjectionDefinition projection, ProjectionProgress progress, IProjectionLease lease, byte[] owner)
+internal sealed class ProjectionRun(ProjectionDefinition projection, ProjectionProgress progress, IProjectionLease lease, ProjectionWriter writer)
 {
-    /// <summary>The value of <see cref="OffsetRevision"/> while it is not known.</summary>
-    public const long Unknown = -1;
-
-    private const int EventsAhead = 512;
-    private const int MaxBatchEvents = 1000;
-
     /// <summary>Limits the work of a slow handler that is repeated after a crash.</summary>
-    private static readonly TimeSpan _maxBatchTime = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _maxUncommittedTime = TimeSpan.FromMilliseconds(250);
 
-    private readonly ProjectionKeys _keys = projection.Keys;
-    private readonly ReadModel _model = new(projection.Patient, projection.Keys.Model);
-    private long _offsetRevision = Unknown;
-    private long _handledOffset;
+    /// <summary>A restore of the application's database, or the late reset of a paused process, is noticed after this time without events.</summary>
+    private static readonly TimeSpan _idleCheckInterval = TimeSpan.FromSeconds(5);
+
+    private readonly KvProjectionOptions _options = projection.Options;
+    private readonly SkippedEvents _skipped = new(projection, progress, writer);
+    private ReadModel _model = projection.OpenModel();
+    private ExternalOffset _handled;
     private int _uncommitted;
+    private bool _hasStoredOffset;
 
-    /// <summary>The revision of the offset key as this run knows it; 0 if the key is missing.</summary>
-    public long OffsetRevision => Volatile.Read(ref _offsetRevision);
+    private bool IsExternal => _options.LoadOffset is not null;
 
     /// <summary>Runs until it is cancelled or fails.</summary>
     /// <exception cref="ProjectionFencedException">The owner or the offset has changed.</exception>
     public async Task RunAsync(CancellationToken cancel)
     {
-        await ResumeAsync(cancel).ConfigureAwait(false);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var events = Channel.CreateBounded<StoredEvent>(EventsAhead);
-        var reading = ReadAsync(_handledOffset, events.Writer, ended.Token);
-        try
+        _handled = await new ProjectionStart(projection, progress, lease, writer).FindAsync(cancel).ConfigureAwait(false);
+        progress.Waiting();
+        var idleTime = IsExternal ? _idleCheckInterval : Timeout.InfiniteTimeSpan;
+        var batches = ReadAhead.BatchesAsync(projection.Follow(_handled.Position), static one => one.Record.Bytes, idleTime, cancel);
+        await foreach (var events in batches.ConfigureAwait(false))
         {
-            progress.Waiting();
-            while (await events.Reader.WaitToReadAsync(cancel).ConfigureAwait(false))
+            if (events.Length > 0)
             {
-                await HandleBatchAsync(events.Reader, cancel).ConfigureAwait(false);
-                if (events.Reader.Count == 0)
-                {
-                    progress.Waiting();
-                }
+                await HandleAndCommitAsync(events, cancel).ConfigureAwait(false);
+                progress.Waiting();
             }
-
-            await reading.ConfigureAwait(false);
-        }
-        finally
-        {
-            await ended.CancelAsync().ConfigureAwait(false);
-            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    /// <summary>Reads the offset. Without one, it clears the read model and starts over.</summary>
-    private async Task ResumeAsync(CancellationToken cancel)
-    {
-        var (found, _) = await projection.Patient.GetAsync([_keys.Offset], cancel).ConfigureAwait(false);
-        Volatile.Write(ref _offsetRevision, found[0]?.ModRevision ?? 0);
-        if (found[0] is { } stored)
-        {
-            _handledOffset = _keys.DecodeOffset(stored);
-            return;
-        }
-
-        var clear = Fenced();
-        clear.Deletes.Add((_keys.Model, EventKeys.After(_keys.Model)));
-        await ApplyAsync(clear, cancel).ConfigureAwait(false);
-        if (projection.Options.OnReset is { } reset)
-        {
-            progress.Resetting();
-            var context = new KvProjectionContext(_model, projection.Services, cancel);
-            await reset(context).ConfigureAwait(false);
-            _model.Add(context.Close());
-        }
-
-        await CommitAsync(cancel).ConfigureAwait(false);
-    }
-
-    private async Task ReadAsync(long after, ChannelWriter<StoredEvent> events, CancellationToken cancel)
-    {
-        try
-        {
-            await foreach (var one in projection.FollowAsync(after, cancel).ConfigureAwait(false))
+            else if (await HasOtherOffsetAsync(cancel).ConfigureAwait(false))
             {
-                await events.WriteAsync(one, cancel).ConfigureAwait(false);
+                throw new ProjectionFencedException();
             }
         }
-        finally
-        {
-            events.Complete();
-        }
     }
 
-    private async Task HandleBatchAsync(ChannelReader<StoredEvent> events, CancellationToken cancel)
+    private async ValueTask<bool> HasOtherOffsetAsync(CancellationToken cancel) =>
+        IsExternal && await ExternalOffset.LoadAsync(projection, cancel).ConfigureAwait(false) != _handled;
+
+    private async Task HandleAndCommitAsync(StoredEvent[] events, CancellationToken cancel)
     {
         using var activity = progress.StartBatch();
         var started = Stopwatch.GetTimestamp();
         try
         {
-            while (events.TryRead(out var one))
+            foreach (var together in events.Chunk(projection.Handler.TakesBatches ? events.Length : 1))
             {
-                await HandleAsync(one, cancel).ConfigureAwait(false);
-                if (_uncommitted >= MaxBatchEvents || Stopwatch.GetElapsedTime(started) >= _maxBatchTime)
+                await HandleAsync(together, cancel).ConfigureAwait(false);
+                if (Stopwatch.GetElapsedTime(started) >= _maxUncommittedTime)
                 {
-                    break;
+                    await CommitAsync(cancel).ConfigureAwait(false);
+                    started = Stopwatch.GetTimestamp();
                 }
             }
         }
@@ -121,74 +71,145 @@ internal sealed class ProjectionRun(ProjectionDefinition projection, ProjectionP
         }
         finally
         {
-            // Also after a failure or a stop, so that the events before it are not handled again.
-            if (_uncommitted > 0)
-            {
-                await CommitAsync(cancel).ConfigureAwait(false);
-            }
+            await CommitAsync(cancel).ConfigureAwait(false);   // also after a failure or a stop, so that the events before it are not handled again
         }
     }
 
-    /// <summary>Handles a stored event. The events that an adapter makes of it share its offset, so they take effect together.</summary>
-    private async Task HandleAsync(StoredEvent one, CancellationToken cancel)
+    /// <summary>Handles events together. If that fails, it halves them until the failing event is alone, and can be named or skipped.</summary>
+    private async Task HandleAsync(StoredEvent[] events, CancellationToken cancel)
     {
         cancel.ThrowIfCancellationRequested();
-        if (!lease.IsHeld)
+        lease.ThrowIfLost();
+        progress.Handling(events[0]);
+        List<EventEnvelope>? envelopes = null;
+        try
         {
-            throw new ProjectionFencedException();
+            var skipped = new List<KvProjectionFailure>();
+            envelopes = Read(events, skipped);
+            await DeliverAsync(events, envelopes, skipped, cancel).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is not (EventStoreException or ProjectionFencedException) && !cancel.IsCancellationRequested)
+        {
+            if (await HasOtherOffsetAsync(cancel).ConfigureAwait(false))
+            {
+                projection.Log.Warning("The projection {0} continues from the offset in its database, after: {1}", _options.Name, failure.Message);
+                throw new ProjectionFencedException();
+            }
+
+            if (events is not [var one])
+            {
+                projection.Log.Info("The projection {0} splits a batch of {1} events, after: {2}", _options.Name, events.Length, failure.Message);
+                await HandleAsync(events[..(events.Length / 2)], cancel).ConfigureAwait(false);
+                await HandleAsync(events[(events.Length / 2)..], cancel).ConfigureAwait(false);
+                return;
+            }
+
+            var failed = new KvProjectionFailure(one.Id, one.SequenceNr, IsUnreadable: false, failure);
+            if (envelopes is null || _options.ShouldSkip?.Invoke(failed) != true)
+            {
+                throw;
+            }
+
+            await DeliverAsync(events, [], [failed], cancel).ConfigureAwait(false);
         }
 
-        progress.Handling(one);
-        var context = new KvProjectionContext(_model, projection.Services, cancel);
-        foreach (var envelope in projection.Journal.Adapt(one))
+        await RequireStoredOffsetAsync(cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>Deserializes events. Those that an adapter makes of one stored event share its offset, so they take effect together.</summary>
+    private List<EventEnvelope> Read(StoredEvent[] events, List<KvProjectionFailure> skipped)
+    {
+        var envelopes = new List<EventEnvelope>(events.Length);
+        foreach (var one in events)
         {
-            await projection.Handler(envelope, context).ConfigureAwait(false);
+            try
+            {
+                envelopes.AddRange(projection.Journal.Adapt(one).ToList());
+            }
+            catch (Exception failure) when (_options.ShouldSkip is { } shouldSkip)
+            {
+                skipped.Add(new KvProjectionFailure(one.Id, one.SequenceNr, IsUnreadable: true, failure));
+                if (!shouldSkip(skipped[^1]))
+                {
+                    throw;
+                }
+            }
+        }
+
+        return envelopes;
+    }
+
+    private async Task DeliverAsync(StoredEvent[] events, List<EventEnvelope> envelopes, List<KvProjectionFailure> skipped, CancellationToken cancel)
+    {
+        var next = ExternalOffset.After(events[^1], _options.Version);
+        var context = projection.CreateContext(_model, cancel);
+        if (IsExternal)
+        {
+            _skipped.Add(skipped);
+            await _skipped.FlushAsync(cancel).ConfigureAwait(false);
+            await projection.Handler.HandleAsync(new KvProjectionBatch(envelopes, $"{_handled}", $"{next}"), context).ConfigureAwait(false);
+        }
+        else
+        {
+            await projection.Handler.HandleAsync(new KvProjectionBatch(envelopes, "", ""), context).ConfigureAwait(false);
+            _skipped.Add(skipped);
         }
 
         var writes = context.Close();
-        if (_uncommitted > 0 && !_model.HasRoomFor(writes))
+        var isAlone = !_model.HasRoomFor(writes);
+        if (isAlone)
         {
             await CommitAsync(cancel).ConfigureAwait(false);
         }
 
         _model.Add(writes);
-        _handledOffset = one.Offset;
-        _uncommitted++;
+        _handled = next;
+        _uncommitted += events.Length;
+        if (isAlone && _model.IsFull)
+        {
+            await CommitLargeAsync(cancel).ConfigureAwait(false);
+        }
+    }
 
-        // An event with oversized writes is committed alone, so that a refusal names that event.
-        if (_model.IsFull)
+    /// <summary>Commits large writes by themselves, so that a refusal is a failure of their events.</summary>
+    private async Task CommitLargeAsync(CancellationToken cancel)
+    {
+        try
         {
             await CommitAsync(cancel).ConfigureAwait(false);
         }
+        catch (EventStoreException refused) when (refused.Failure == EventStoreFailure.TooLarge)
+        {
+            _model = projection.OpenModel();
+            throw new InvalidOperationException("Its writes are too large for one request (kv.limits.max-request-bytes).", refused);
+        }
+    }
+
+    /// <summary>Checks once that the handler stores its offset. Otherwise the mistake would show only after a restart.</summary>
+    private async Task RequireStoredOffsetAsync(CancellationToken cancel)
+    {
+        if (!_hasStoredOffset && await HasOtherOffsetAsync(cancel).ConfigureAwait(false))
+        {
+            _uncommitted = 0;
+            throw new InvalidOperationException("LoadOffset does not return the Offset of the last batch. The handler must commit it, also without events.");
+        }
+
+        _hasStoredOffset = true;
     }
 
     private async Task CommitAsync(CancellationToken cancel)
     {
-        var write = Fenced();
-        _model.MoveTo(write);
-        write.Puts.Add((_keys.Offset, _keys.EncodeOffset(_handledOffset)));
         var events = _uncommitted;
+        if (events == 0)
+        {
+            return;
+        }
+
         _uncommitted = 0;
-        Volatile.Write(ref _offsetRevision, Unknown);
-        var revision = await ApplyAsync(write, cancel).ConfigureAwait(false);
-        Volatile.Write(ref _offsetRevision, revision);
+        await _skipped.FlushAsync(cancel).ConfigureAwait(false);
+        var write = new EventStoreWrite();
+        _model.MoveTo(write);
+        await writer.MoveAsync(_handled.Position, write, cancel).ConfigureAwait(false);
         progress.Committed(events);
     }
-
-    private EventStoreWrite Fenced()
-    {
-        var write = new EventStoreWrite();
-        write.Values.Add((_keys.Owner, owner));
-        write.Conditions.Add((_keys.Offset, OffsetRevision));
-        return write;
-    }
-
-    private async Task<long> ApplyAsync(EventStoreWrite write, CancellationToken cancel)
-    {
-        var (revision, isApplied) = await projection.Patient.CommitPatientlyAsync(write, cancel).ConfigureAwait(false);
-        return isApplied ? revision : throw new ProjectionFencedException();
-    }
 }
-
-/// <summary>Ends a run whose state is outdated: another process owns the projection, it was reset, or the answer to a commit was lost.</summary>
-internal sealed class ProjectionFencedException() : Exception("The owner or the offset of the projection has changed.");

@@ -17,7 +17,7 @@ internal sealed class OffsetWatch(KvConnection connection, KvRange range, KvSour
 {
     private const int FirstPageEntries = 16;
     private const int LargestPageEntries = 1000;
-    private const int PageBytes = 4 << 20;
+    private const int PageBytes = BoundedReads.MaxBytes * 3 / 4;
 
     /// <summary>The position after the latest element; null when a new listing, or a watch of future changes, comes next.</summary>
     private KvOffset? _offset = options.From;
@@ -96,7 +96,7 @@ internal sealed class OffsetWatch(KvConnection connection, KvRange range, KvSour
         {
             try
             {
-                return await connection.CallAsync(Rpcs.Range, request, cancellationToken).ConfigureAwait(false);
+                return await BoundedReads.ListAsync(connection, request, cancellationToken).ConfigureAwait(false);
             }
             catch (KvUnavailableException)
             {

@@ -6,7 +6,6 @@ using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Persistence.Sql;
 using Kv.Client.Akka;
-using Kv.Load.Servers;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;

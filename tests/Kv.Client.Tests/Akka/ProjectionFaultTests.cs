@@ -91,10 +91,24 @@ public sealed class ProjectionFaultTests
     }
 
     [Fact]
+    public async Task A_read_of_large_values_returns_only_the_first()
+    {
+        await using var server = await KvTestServer.StartAsync();
+        await using var kv = new KvClient(server.Url);
+        var store = new ClientEventStore(kv, _smallBatches);
+        var keys = Enumerable.Range(1, 8).Select(static i => (byte[])[(byte)i]).ToList();
+        await Task.WhenAll(keys.Select(key => kv.PutAsync(key, new byte[1 << 20])));
+
+        var page = await store.ReadAsync(new EventStoreQuery([1], [9]) { Limit = 1000 }, CancellationToken.None);
+        Assert.True(page is { HasMore: true, Entries.Count: >= 1 and < 4 });
+        Assert.InRange((await store.GetFirstAsync(keys, CancellationToken.None)).Length, 1, 3);
+    }
+
+    [Fact]
     public void A_hanging_handler_is_reported_and_a_failure_ends_when_the_projection_is_idle()
     {
         var clock = new FakeTimeProvider();
-        using var progress = new ProjectionProgress("sales", clock);
+        var progress = new ProjectionProgress("sales", clock);
         progress.Handling(new StoredEvent("anna", 2, 77, new EventRecord("", 0, 0, "", "", [], default)));
         Assert.Null(progress.Problem);
         clock.Advance(TimeSpan.FromMinutes(1));

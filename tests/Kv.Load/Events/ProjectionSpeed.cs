@@ -5,7 +5,6 @@ using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Hosting;
 using Akka.Persistence.Journal;
-using Akka.Persistence.Query;
 using Kv.Client.Akka;
 using Kv.Load.Servers;
 using Microsoft.Extensions.DependencyInjection;
@@ -43,14 +42,17 @@ internal sealed record ProjectionSpeed(TimeSpan Time, int Entities, int Rate)
         builder.Services.AddAkka("load", akka => akka
             .AddHocon("akka.loglevel = WARNING, akka.persistence.max-concurrent-recoveries = 1000", HoconAddMode.Prepend)
             .WithKvPersistence(new KvJournalOptions { Endpoints = urls }, new KvSnapshotOptions { Endpoints = urls }, tag is null ? null : tagEvents)
-            .WithKvProjection(Name, tag, CountAsync));
+            .WithKvBatchProjection(new KvProjectionOptions { Name = Name, Tag = tag }, CountAsync));
         return builder.Build();
     }
 
-    private static async Task CountAsync(EventEnvelope envelope, KvProjectionContext counts)
+    private static async Task CountAsync(KvProjectionBatch batch, KvProjectionContext counts)
     {
-        var count = await counts.GetAsync(envelope.PersistenceId) is { } stored ? long.Parse(stored.Span, CultureInfo.InvariantCulture) : 0;
-        counts.Put(envelope.PersistenceId, $"{count + 1}");
+        foreach (var (id, added) in batch.Events.CountBy(static envelope => envelope.PersistenceId))
+        {
+            var count = await counts.GetAsync(id) is { } stored ? long.Parse(stored.Span, CultureInfo.InvariantCulture) : 0;
+            counts.Put(id, $"{count + added}");
+        }
     }
 
     /// <summary>Waits for the projection, checks its count, and returns the seconds that it has waited.</summary>

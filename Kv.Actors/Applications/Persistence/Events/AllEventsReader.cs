@@ -22,6 +22,7 @@ internal sealed class AllEventsReader(RetryingEventStore store, EventKeys keys, 
     private async IAsyncEnumerable<StoredEvent> ReadAsync(long after, int last, bool isLive, [EnumeratorCancellation] CancellationToken cancel)
     {
         var indexer = new OrderIndexer(store, keys, sizes);
+        var fetcher = new EventFetcher(store, keys);
         var end = isLive && last == 0 ? 0 : await indexer.CatchUpAsync(cancel).ConfigureAwait(false);
         after = last == 0 ? after : await BeforeLastAsync(indexer, last, end, cancel).ConfigureAwait(false);
         await foreach (var indexed in (isLive ? indexer.FollowAsync(cancel) : new[] { end }.ToAsyncEnumerable()).ConfigureAwait(false))
@@ -31,17 +32,16 @@ internal sealed class AllEventsReader(RetryingEventStore store, EventKeys keys, 
                 continue;
             }
 
-            var entries = ChunksAsync(EventPosition.RevisionOf(after), indexed, isDescending: false, cancel).SelectMany(static chunk => chunk);
-            await foreach (var some in entries.Where(entry => entry.Position > after).Chunk(EventsAtOnce).ConfigureAwait(false))
+            var entries = ChunksAsync(EventPosition.RevisionOf(after), indexed, isDescending: false, cancel)
+                .SelectMany(chunk => IndexedEvent.Of(chunk, static entry => entry.Position, keys.EventOf));
+            await foreach (var some in entries.Where(entry => entry.Position > after).Chunk(EventFetcher.MaxAtOnce).ConfigureAwait(false))
             {
-                var (events, _) = await store.GetAsync([.. some.Select(keys.EventOf)], cancel).ConfigureAwait(false);
-                for (var i = 0; i < some.Length; i++)
+                await foreach (var (one, created) in fetcher.FetchAsync(some, cancel).ConfigureAwait(false))
                 {
-                    if (events[i] is { } found && found.CreateRevision == some[i].Revision && some[i].Position > after)
+                    if (created == EventPosition.RevisionOf(one.Offset) && one.Offset > after)
                     {
-                        after = some[i].Position;
-                        yield return new StoredEvent(
-                            keys.IdOfEvent(found.Key.Span), some[i].SequenceNr, after, EventRecord.Decode(found.Value, found.Key.Span));
+                        after = one.Offset;
+                        yield return one;
                     }
                 }
             }

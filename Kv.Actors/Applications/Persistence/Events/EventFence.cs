@@ -30,11 +30,12 @@ internal sealed class EventFence(RetryingEventStore store, EventKeys keys)
         var last = await store.ReadAsync(EventKeys.Numbers(owner.Events) with { Limit = 1, Descending = true }, cancel).ConfigureAwait(false);
         var (found, revision) = await store.GetAsync([keys.Id(owner.Id), owner.Writer], cancel).ConfigureAwait(false);
         var stored = last.Entries is [var newest] ? EventKeys.NumberOf(owner.Events, newest.Key.Span) : 0;
-        var highest = Math.Max(stored, found[0] is { } id ? DeletedOf(id) : 0);
+        var deleted = found[0] is { } id ? DeletedOf(id) : 0;
+        var highest = Math.Max(stored, deleted);
         return new KnownHistory(
             highest, found[0]?.ModRevision ?? 0, found[1]?.Value.ToArray(),
             stored > 0 && stored == highest ? LastEvent.Of(last.Entries[0].CreateRevision, last.Entries[0].Value) : null)
-        { Revision = revision };
+        { Revision = revision, Deleted = deleted };
     }
 
     /// <summary>Creates an empty write that is applied only if the history is as known.</summary>

@@ -37,7 +37,7 @@ internal abstract class EventJournal : PromptJournal
     public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default)
     {
         var own = await base.CheckHealthAsync(cancellationToken).ConfigureAwait(false);
-        return await EventStoreHealth.CheckAsync(_store, _keys, cancellationToken).ConfigureAwait(false) is { } failure
+        return await EventStoreHealth.CheckAsync(_store, _keys, isJournal: true, cancellationToken).ConfigureAwait(false) is { } failure
             ? new PersistenceHealthCheckResult(PersistenceHealthStatus.Degraded, failure.Message, failure, own.Data)
             : own;
     }
@@ -106,9 +106,10 @@ internal abstract class EventJournal : PromptJournal
             return;
         }
 
-        var atLeast = _asking.Value?.Known?.Revision ?? 0;
+        var known = _asking.Value?.Known;
+        var first = await _reader.SkipHeldAsync(persistenceId, fromSequenceNr, known?.Deleted ?? 0, CancellationToken.None).ConfigureAwait(false);
         await foreach (var (_, number, _, record) in _reader.ByIdAsync(
-            persistenceId, fromSequenceNr, toSequenceNr, isLive: false, atLeast, CancellationToken.None).ConfigureAwait(false))
+            persistenceId, first, toSequenceNr, isLive: false, known?.Revision ?? 0, CancellationToken.None).ConfigureAwait(false))
         {
             recoveryCallback(
                 new Persistent(

@@ -59,6 +59,12 @@ internal sealed class EventKeys
     /// <summary>The ranges of all event keys. They leave out the named applications, whose keys lie within the unnamed application's range.</summary>
     public (byte[] From, byte[] End)[] EventRanges => [(EventRoot, [.. EventRoot, (byte)'@']), ([.. EventRoot, (byte)'@' + 1], After(EventRoot))];
 
+    /// <summary>The prefix of the states of all projections.</summary>
+    public byte[] ProjectionRoot => Bytes(PersistenceKeys.Projections + _application);
+
+    /// <summary>The key that changes whenever a projection is registered or moved back.</summary>
+    public byte[] ProjectionEpoch => [.. ProjectionRoot, .. "%epoch"u8];
+
     /// <summary>The prefix of the events of a persistence id.</summary>
     public byte[] EventsOf(string id) => Bytes($"{PersistenceKeys.Events}{_application}{Escape(id)}/");
 
@@ -79,6 +85,33 @@ internal sealed class EventKeys
 
     /// <summary>The prefix of a projection's read model.</summary>
     public byte[] ReadModelOf(string name) => Bytes($"{PersistenceKeys.ReadModels}{_application}{Escape(name)}/");
+
+    /// <summary>The name in a projection's registration or offset key; null for any other key under <see cref="ProjectionRoot"/>.</summary>
+    public string? RegisteredName(ReadOnlySpan<byte> key)
+    {
+        var name = Unescape(key[ProjectionRoot.Length..Math.Max(ProjectionRoot.Length, key.LastIndexOf((byte)'/'))]);
+        return IsName(name) && (key.SequenceEqual(RegistrationOf(name)) || key.SequenceEqual(OffsetOf(name))) ? name : null;
+    }
+
+    public byte[] RegistrationOf(string projection) => [.. ProjectionOf(projection), .. "registration"u8];
+
+    public byte[] OffsetOf(string projection) => [.. ProjectionOf(projection), .. "offset"u8];
+
+    public byte[] OwnerOf(string projection) => [.. ProjectionOf(projection), .. "owner"u8];
+
+    /// <summary>The prefix of the deletions that wait for a projection.</summary>
+    public byte[] HeldBy(string projection) => Bytes($"{PersistenceKeys.Held}{_application}{Escape(projection)}/");
+
+    /// <summary>The key of a deletion that waits until a projection has handled a revision.</summary>
+    public byte[] Held(string projection, long revision, string id) => [.. Numbered(HeldBy(projection), revision), .. Bytes($"/{Escape(id)}")];
+
+    /// <summary>The prefix of the events that a projection has skipped.</summary>
+    public byte[] SkippedBy(string projection) => Bytes($"{PersistenceKeys.Skipped}{_application}{Escape(projection)}/");
+
+    public byte[] Skipped(string projection, string id, long sequenceNr) => Numbered([.. SkippedBy(projection), .. Bytes($"{Escape(id)}/")], sequenceNr);
+
+    /// <summary>The key that is put when an event with a tag is removed; with null, when any event is.</summary>
+    public byte[] DeletedTag(string? tag) => Bytes($"{PersistenceKeys.DeletedTags}{_application}{(tag is null ? "%all" : Escape(tag))}");
 
     /// <summary>The prefix of the snapshots of a persistence id.</summary>
     public byte[] SnapshotsOf(string id) => Bytes($"{PersistenceKeys.Snapshots}{_application}{Escape(id)}/");
@@ -120,7 +153,7 @@ internal sealed class EventKeys
     /// The persistence id in an id key; null if no id has that key. The keys of named applications lie within the unnamed application's range.
     /// </summary>
     public string? IdOf(ReadOnlySpan<byte> idKey) =>
-        Unescape(idKey[IdRoot.Length..]) is { Length: > 0 } id && Encoding.UTF8.GetByteCount(id) <= MaxNameBytes && idKey.SequenceEqual(Id(id)) ? id : null;
+        Unescape(idKey[IdRoot.Length..]) is var id && IsName(id) && idKey.SequenceEqual(Id(id)) ? id : null;
 
     /// <summary>The keys that continue a prefix with a digit. Any other key with the prefix cannot be an event or a tag, and is ignored.</summary>
     public static EventStoreQuery Numbers(ReadOnlySpan<byte> prefix) => new([.. prefix, (byte)'0'], [.. prefix, (byte)'9' + 1]);
@@ -156,6 +189,8 @@ internal sealed class EventKeys
 
     /// <summary>The key that immediately follows a key.</summary>
     public static byte[] Next(ReadOnlySpan<byte> key) => [.. key, 0];
+
+    private static bool IsName(string name) => name.Length > 0 && Encoding.UTF8.GetByteCount(name) <= MaxNameBytes;
 
     private static long ParseNumber(ReadOnlySpan<byte> key, int at) =>
         long.TryParse(key.Slice(at, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : throw ForeignKey(key);

@@ -45,6 +45,9 @@ internal sealed record KnownHistory(long Highest, long IdRevision, byte[]? Write
     /// <summary>A revision of the store that includes this history; 0 if none is known.</summary>
     public long Revision { get; init; }
 
+    /// <summary>The number in the id's key, as of that revision.</summary>
+    public long Deleted { get; init; }
+
     /// <summary>Whether the writer key has a value.</summary>
     public bool HasWriter(byte[]? value) => Writer is null ? value is null : value is not null && Writer.AsSpan().SequenceEqual(value);
 }

@@ -14,7 +14,7 @@ internal sealed class EventReadJournal
         IEventsByTagQuery, ICurrentEventsByTagQuery, IAllEventsQuery, ICurrentAllEventsQuery
 {
     /// <summary>Number of events read ahead of the consumer. With at least one, a stream completes as soon as its last event is consumed.</summary>
-    private const int Ahead = 16;
+    private const int Ahead = 2;
 
     private readonly IEventStore _store;
     private readonly EventKeys _keys;
@@ -105,7 +105,7 @@ internal sealed class EventReadJournal
     /// <summary>Deserializes an event and applies its adapter, which may return any number of events.</summary>
     public IEnumerable<EventEnvelope> Adapt(StoredEvent one)
     {
-        var payload = _payloads.Read(one.Record);
+        var payload = one.Damage is null ? _payloads.Read(one.Record) : throw one.Damage;
         string[] tags = [.. one.Record.Tags];
         return _adapters.Value.Get(payload.GetType()).FromJournal(payload, one.Record.Manifest).Events
             .Select(adapted => new EventEnvelope(new Sequence(one.Offset), one.Id, one.SequenceNr, adapted, one.Record.Timestamp, tags));

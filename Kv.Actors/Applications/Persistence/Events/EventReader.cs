@@ -2,26 +2,21 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Actors.Events;
 
-/// <summary>An event as it is read.</summary>
-/// <param name="Offset">Its position in the query's result: the position among all events or those with a tag, or the sequence number.</param>
-internal readonly record struct StoredEvent(string Id, long SequenceNr, long Offset, EventRecord Record);
-
 /// <summary>Reads events and persistence ids, either the current ones only or also future ones. Thread-safe.</summary>
 /// <remarks>Current data is read in pages, up to the revision of the first page. Later data comes from the store's change feed.</remarks>
 internal sealed class EventReader(RetryingEventStore store, EventKeys keys)
 {
-    private const int EventsAtOnce = 64;
-
     /// <summary>Reads the events of a persistence id in order of their sequence numbers.</summary>
     /// <param name="from">The first sequence number.</param>
     /// <param name="to">The last sequence number; a live read also ends there.</param>
     /// <param name="isLive">Whether future events are also read.</param>
-    /// <param name="atLeast">A revision that the state must include; 0 for every write acknowledged before.</param>
+    /// <param name="atLeast">For a recovery, which has called <see cref="SkipHeldAsync"/>, a revision that the state must include; otherwise 0.</param>
     public async IAsyncEnumerable<StoredEvent> ByIdAsync(
         string id, long from, long to, bool isLive, long atLeast, [EnumeratorCancellation] CancellationToken cancel)
     {
         var events = keys.EventsOf(id);
-        var next = Math.Max(1, from);
+        var deleted = atLeast > 0 ? 0 : await DeletedAsync(id, cancel).ConfigureAwait(false);
+        var next = await SkipHeldAsync(id, from, deleted, cancel).ConfigureAwait(false);
         to = Math.Min(to, EventKeys.MaxNumber);
         while (next <= to)
         {
@@ -69,19 +64,34 @@ internal sealed class EventReader(RetryingEventStore store, EventKeys keys)
         }
     }
 
+    /// <summary>Returns the sequence number at which a read starts, so that it leaves out the deleted events that a projection holds.</summary>
+    /// <param name="deleted">The number in the id's key. It hides events only if it names one, because an import may record a gap there.</param>
+    public async Task<long> SkipHeldAsync(string id, long from, long deleted, CancellationToken cancel)
+    {
+        var first = Math.Max(1, from);
+        if (deleted < first)
+        {
+            return first;
+        }
+
+        var (found, _) = await store.GetAsync([EventKeys.Numbered(keys.EventsOf(id), deleted)], cancel, keysOnly: true).ConfigureAwait(false);
+        return found[0] is null ? first : deleted + 1;
+    }
+
     /// <summary>Reads the events with a tag in the order in which they were stored.</summary>
     /// <param name="after">The offset of the last event that is known; 0 for all.</param>
     /// <param name="isLive">Whether future events are also read.</param>
     public async IAsyncEnumerable<StoredEvent> ByTagAsync(string tag, long after, bool isLive, [EnumeratorCancellation] CancellationToken cancel)
     {
         var index = keys.TagOf(tag);
+        var fetcher = new EventFetcher(store, keys);
         while (true)
         {
             var (section, revision) = await FirstSectionAsync(index, EventPosition.RevisionOf(after), cancel).ConfigureAwait(false);
             while (section > 0)
             {
                 var found = await ReadSectionAsync(index, section, after, revision, cancel).ConfigureAwait(false);
-                await foreach (var one in FetchAsync(index, found, cancel).ConfigureAwait(false))
+                await foreach (var one in FetchAsync(fetcher, index, found, cancel).ConfigureAwait(false))
                 {
                     yield return one;
                 }
@@ -106,7 +116,7 @@ internal sealed class EventReader(RetryingEventStore store, EventKeys keys)
                 }
 
                 var added = changes.Puts.Where(put => EventKeys.IsAmongNumbers(index, put.Key.Span));
-                await foreach (var one in FetchAsync(index, [.. added.Select(Positioned)], cancel).ConfigureAwait(false))
+                await foreach (var one in FetchAsync(fetcher, index, [.. added.Select(Positioned)], cancel).ConfigureAwait(false))
                 {
                     yield return one;
                 }
@@ -201,6 +211,12 @@ internal sealed class EventReader(RetryingEventStore store, EventKeys keys)
 
     private static (long Position, ReadOnlyMemory<byte> Key) Positioned(EventStoreEntry entry) => (EventPosition.Of(entry), entry.Key);
 
+    private async Task<long> DeletedAsync(string id, CancellationToken cancel)
+    {
+        var (found, _) = await store.GetAsync([keys.Id(id)], cancel).ConfigureAwait(false);
+        return found[0] is { } entry ? EventFence.TryDeletedOf(entry) ?? 0 : 0;
+    }
+
     /// <summary>Returns the persistence id of a key; null if no writer has created the key. An id whose key was overwritten is still listed.</summary>
     private async ValueTask<string?> IdOfAsync(EventStoreEntry entry, CancellationToken cancel) =>
         keys.IdOf(entry.Key.Span) is { } id
@@ -248,22 +264,11 @@ internal sealed class EventReader(RetryingEventStore store, EventKeys keys)
     }
 
     /// <summary>Reads the events that tag index keys refer to. Events that were deleted in the meantime are skipped.</summary>
-    private async IAsyncEnumerable<StoredEvent> FetchAsync(
-        byte[] index, List<(long Position, ReadOnlyMemory<byte> Key)> found, [EnumeratorCancellation] CancellationToken cancel)
+    private IAsyncEnumerable<StoredEvent> FetchAsync(
+        EventFetcher fetcher, byte[] index, List<(long Position, ReadOnlyMemory<byte> Key)> found, CancellationToken cancel)
     {
-        foreach (var some in found.Chunk(EventsAtOnce))
-        {
-            Array.ForEach(some, one => EventKeys.SectionOf(index, one.Key.Span));      // throws for a key of another client
-            var eventKeys = some.Select(one => keys.EventOf(index, one.Key.Span)).ToList();
-            var (events, _) = await store.GetAsync(eventKeys, cancel).ConfigureAwait(false);
-            for (var i = 0; i < some.Length; i++)
-            {
-                if (events[i] is { } entry)
-                {
-                    yield return new StoredEvent(
-                        keys.IdOfEvent(eventKeys[i]), EventKeys.NumberOf(eventKeys[i]), some[i].Position, EventRecord.Decode(entry.Value, entry.Key.Span));
-                }
-            }
-        }
+        found.ForEach(one => EventKeys.SectionOf(index, one.Key.Span));      // throws for a key of another client
+        var indexed = IndexedEvent.Of(found, static one => one.Position, one => keys.EventOf(index, one.Key.Span));
+        return fetcher.FetchAsync([.. indexed], cancel).Select(static fetched => fetched.Event);
     }
 }

@@ -27,6 +27,8 @@ internal sealed record EventRecord(
     private const byte Version = 1;
     private const int HeadBytes = 96;
 
+    public static EventRecord Empty { get; } = new("", 0, 0, "", "", [], default);
+
     /// <summary>The section of the tag index that the event is in; 0 without tags.</summary>
     public long Section { get; init; }
 

@@ -39,7 +39,7 @@ internal abstract class EventSnapshotStore : SnapshotStore
     public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default)
     {
         var own = await base.CheckHealthAsync(cancellationToken).ConfigureAwait(false);
-        return await EventStoreHealth.CheckAsync(_store, _keys, cancellationToken).ConfigureAwait(false) is { } failure
+        return await EventStoreHealth.CheckAsync(_store, _keys, isJournal: false, cancellationToken).ConfigureAwait(false) is { } failure
             ? new PersistenceHealthCheckResult(PersistenceHealthStatus.Degraded, failure.Message, failure, own.Data)
             : own;
     }

@@ -18,7 +18,7 @@ internal readonly record struct NewEvent(long SequenceNr, EventRecord Record)
 /// </remarks>
 internal sealed class EventWriter
 {
-    /// <summary>Maximum number of events in an atomic write, with at most one tag each. The server rejects transactions with more than 10,000 parts.</summary>
+    /// <summary>Maximum number of events in an atomic write, with at most one tag each. Release 0.3.0 rejects more than 10,000 parts.</summary>
     public const int MaxAtomicEvents = 4000;
 
     /// <summary>Maximum number of keys in an atomic write.</summary>
@@ -26,8 +26,6 @@ internal sealed class EventWriter
 
     /// <summary>Number of tagged events after which this writer starts a new section of the tag index. A reader that resumes has to scan one section.</summary>
     private const int EventsPerSection = 1000;
-
-    private const int DeletedAtOnce = 100;
 
     private readonly RetryingEventStore _store;
     private readonly RetryingEventStore _once;                  // for the reads within a write, which has its own retries
@@ -76,41 +74,9 @@ internal sealed class EventWriter
     /// <param name="owner">The actor that asks, if it has recovered; null for a tool, which may always delete.</param>
     /// <param name="cancel">Cancels the wait for a store that does not answer.</param>
     /// <exception cref="EventStoreException">The actor does not know the last event, or the store did not answer.</exception>
-    public async Task DeleteAsync(string id, long toSequenceNr, EventOwner? owner, CancellationToken cancel)
+    public Task DeleteAsync(string id, long toSequenceNr, EventOwner? owner, CancellationToken cancel)
     {
-        var events = _keys.EventsOf(id);
-        var numbers = EventKeys.Numbers(events);
-        var last = await _store.ReadAsync(numbers with { Limit = 1, Descending = true, KeysOnly = true }, cancel).ConfigureAwait(false);
-        if (last.Entries is not [var newest] || toSequenceNr <= 0)
-        {
-            return;
-        }
-
-        var highest = EventKeys.NumberOf(events, newest.Key.Span);
-        var to = Math.Min(toSequenceNr, highest);
-        while (to == highest && !await RememberAsync(id, to, CommitAsync, cancel).ConfigureAwait(false))
-        {
-            cancel.ThrowIfCancellationRequested();             // another process has deleted events at the same time
-        }
-
-        var end = EventKeys.Next(EventKeys.Numbered(events, to));
-        while (true)
-        {
-            var page = await _store.ReadAsync(numbers with { End = end, Limit = DeletedAtOnce }, cancel).ConfigureAwait(false);
-            if (page.Entries.Count == 0)
-            {
-                return;
-            }
-
-            var delete = new EventStoreWrite { Deletes = { (numbers.From, EventKeys.Next(page.Entries[^1].Key.Span)) } };
-            foreach (var entry in page.Entries)
-            {
-                var (key, record) = (entry.Key.ToArray(), EventRecord.Decode(entry.Value, entry.Key.Span));
-                delete.Deletes.AddRange(record.Tags.Select(tag => (_keys.Tagged(_keys.TagOf(tag), record.Section, key), (byte[]?)null)));
-            }
-
-            _ = await CommitAsync(delete).ConfigureAwait(false);
-        }
+        return new EventDeletion(_store, _keys, id, CommitAsync).RunAsync(toSequenceNr, cancel);
 
         Task<(long, bool)> CommitAsync(EventStoreWrite change) => owner is null
             ? _store.CommitPatientlyAsync(change, cancel)
@@ -177,25 +143,6 @@ internal sealed class EventWriter
                 await _store.PauseAsync(pause, CancellationToken.None).ConfigureAwait(false);
             }
         }
-    }
-
-    /// <summary>Records the highest sequence number before the last event is deleted. A higher number from another deletion is kept.</summary>
-    /// <returns>False if the key has changed in the meantime.</returns>
-    private async Task<bool> RememberAsync(string id, long highest, Func<EventStoreWrite, Task<(long, bool IsApplied)>> commit, CancellationToken cancel)
-    {
-        var key = _keys.Id(id);
-        var (found, _) = await _store.GetAsync([key], cancel).ConfigureAwait(false);
-        if (found[0] is { } known && EventFence.DeletedOf(known) >= highest)
-        {
-            return true;
-        }
-
-        var note = new EventStoreWrite
-        {
-            Conditions = { (key, found[0]?.ModRevision ?? 0) },
-            Puts = { (key, EventFence.DeletedValue(highest)) },
-        };
-        return (await commit(note).ConfigureAwait(false)).IsApplied;
     }
 
     /// <summary>Sends one attempt. <paramref name="mayExist"/> adds the condition that the first event is missing.</summary>

@@ -3,6 +3,9 @@ namespace Kv.Actors.Events;
 /// <summary>The replicated store as Akka.Persistence's plug-ins use it: from inside a member, or through a client.</summary>
 internal interface IEventStore
 {
+    /// <summary>The size at which a member's read returns fewer entries than were asked for. A client's reads have the same limit.</summary>
+    const int ReadBytes = 4 << 20;
+
     /// <summary>The same object for all plug-ins that reach a cluster in the same way.</summary>
     object Connection { get; }
 
@@ -16,7 +19,7 @@ internal interface IEventStore
     /// <exception cref="EventStoreException">No write was applied, or the outcome is unknown; see <see cref="EventStoreException.Failure"/>.</exception>
     Task<EventStoreCommit> CommitAsync(IReadOnlyList<EventStoreWrite> writes);
 
-    /// <summary>Reads keys in order.</summary>
+    /// <summary>Reads keys in order. With a limit, it returns fewer if their values are large.</summary>
     /// <exception cref="EventStoreException">There was no answer.</exception>
     Task<EventStorePage> ReadAsync(EventStoreQuery query, CancellationToken cancel);
 
@@ -25,11 +28,16 @@ internal interface IEventStore
     /// <exception cref="EventStoreException">There was no answer.</exception>
     Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false);
 
+    /// <summary>Reads the first of some keys: at least one, and all unless their values are large. They may be of different revisions.</summary>
+    /// <exception cref="EventStoreException">There was no answer.</exception>
+    async Task<EventStoreEntry?[]> GetFirstAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel) =>
+        (await GetAsync(keys, cancel).ConfigureAwait(false)).Entries;
+
     /// <summary>Streams the puts under a prefix, starting at a revision, until it is cancelled. A reader stops at the first reset.</summary>
     IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, CancellationToken cancel);
 
     /// <summary>Whether the NOSPACE alarm is raised, under which the cluster refuses events and snapshots.</summary>
-    /// <exception cref="EventStoreException">There was no answer.</exception>
+    /// <exception cref="EventStoreException">There was no answer, or the cluster refuses them without an alarm.</exception>
     Task<bool> IsOutOfSpaceAsync(CancellationToken cancel);
 
     /// <summary>Creates a completion source whose continuations run asynchronously.</summary>

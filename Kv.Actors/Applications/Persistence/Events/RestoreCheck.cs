@@ -19,7 +19,7 @@ internal static class RestoreCheck
         };
         await foreach (var one in query(patient).WithCancellation(cancel).ConfigureAwait(false))
         {
-            last = one;
+            last = one.Damage is null ? one : last;
             yield return one;
         }
     }

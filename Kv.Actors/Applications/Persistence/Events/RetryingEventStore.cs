@@ -49,6 +49,10 @@ internal sealed class RetryingEventStore(IEventStore store, TimeSpan patience) :
     public Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false) =>
         RepeatAsync(() => store.GetAsync(keys, cancel, keysOnly), cancel);
 
+    /// <inheritdoc/>
+    public Task<EventStoreEntry?[]> GetFirstAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel) =>
+        RepeatAsync(() => store.GetFirstAsync(keys, cancel), cancel);
+
     /// <summary>Reads a range page by page, ignoring keys added after the first page. The query's limit, if any, is that of the first page.</summary>
     /// <returns>Each page with the revision of the first.</returns>
     public async IAsyncEnumerable<(IEnumerable<EventStoreEntry> Page, long Revision)> PagesAsync(

@@ -1,9 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using Kv.Testing.Processes;
 
-namespace Kv.Load.Servers;
+namespace Kv.Testing.Processes;
 
 /// <summary>Debian's PostgreSQL with its default settings, on an empty folder.</summary>
 internal sealed class PostgresServer : IDisposable
@@ -28,7 +27,7 @@ internal sealed class PostgresServer : IDisposable
         var programs = Directory.Exists(Installed)
             ? Directory.GetDirectories(Installed).Order(StringComparer.Ordinal).Last()
             : throw new InvalidOperationException("PostgreSQL is not installed: apt install postgresql");
-        var folder = Directory.CreateDirectory(Path.Combine(root, $"kv-load-postgres-{Guid.NewGuid():N}")).FullName;
+        var folder = Directory.CreateDirectory(Path.Combine(root, $"kv-postgres-{Guid.NewGuid():N}")).FullName;
         string[] user = Environment.IsPrivilegedProcess ? ["--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
         if (Environment.IsPrivilegedProcess)
         {
