@@ -14,6 +14,7 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
 {
     private const int KeysAtOnce = 64;
     private const int ReadsAtOnce = 8;
+    private const int KeyReadsAtOnce = 32;
 
     /// <summary>The last write that was refused for lack of space, with a false condition. It tests a tenant's quota, which has no alarm.</summary>
     private volatile EventStoreWrite? _probe;
@@ -75,12 +76,14 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
         IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false) => CallAsync(async () =>
     {
         var (entries, revision, options) = (new List<EventStoreEntry?>(), 0L, new KvReadOptions { KeysOnly = keysOnly });
-        foreach (var part in Split(keys))
+        var transactions = Split(keys).Select(part => client.Transaction().Then([.. part.Select(key => KvOperation.Get(key.AsMemory(), options))]));
+        foreach (var together in transactions.Chunk(keysOnly ? KeyReadsAtOnce : 1))
         {
-            var found = await client.Transaction().Then([.. part.Select(key => KvOperation.Get(key.AsMemory(), options))])
-                .CommitAsync(cancel).ConfigureAwait(false);
-            entries.AddRange(found.Select(static read => read.Entries is [var entry] ? EntryOf(entry) : default(EventStoreEntry?)));
-            revision = found.Revision;
+            foreach (var found in await Task.WhenAll(together.Select(transaction => transaction.CommitAsync(cancel))).ConfigureAwait(false))
+            {
+                entries.AddRange(found.Select(static read => read.Entries is [var entry] ? EntryOf(entry) : default(EventStoreEntry?)));
+                revision = found.Revision;
+            }
         }
 
         return (entries.ToArray(), revision);
