@@ -16,7 +16,7 @@ public sealed class PackagedTypeTests
     {
         var offered = _types.Where(static type => !type.IsNested && type.GetCustomAttribute<EditorBrowsableAttribute>()?.State != EditorBrowsableState.Never);
         var names = offered.Select(static type => type.Name).Order(StringComparer.Ordinal);
-        Assert.Equal([nameof(KvExtensionTest), nameof(KvSimulation), nameof(PatientTestKit), nameof(ViolationException)], names);
+        Assert.Equal([nameof(KvExtensionTest), nameof(KvScenario), nameof(KvSimulation), nameof(PatientTestKit), nameof(ViolationException)], names);
     }
 
     [Fact]
