@@ -75,11 +75,13 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     public Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(
         IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false) => CallAsync(async () =>
     {
-        var (entries, revision, options) = (new List<EventStoreEntry?>(), 0L, new KvReadOptions { KeysOnly = keysOnly });
-        var transactions = Split(keys).Select(part => client.Transaction().Then([.. part.Select(key => KvOperation.Get(key.AsMemory(), options))]));
-        foreach (var together in transactions.Chunk(keysOnly ? KeyReadsAtOnce : 1))
+        var entries = new List<EventStoreEntry?>(keys.Count);
+        var revision = 0L;
+        var options = new KvReadOptions { KeysOnly = keysOnly };
+        foreach (var together in Split(keys).Chunk(keysOnly ? KeyReadsAtOnce : 1))
         {
-            foreach (var found in await Task.WhenAll(together.Select(transaction => transaction.CommitAsync(cancel))).ConfigureAwait(false))
+            var reads = together.Select(part => ReadOf(part, options).CommitAsync(cancel));
+            foreach (var found in await Task.WhenAll(reads).ConfigureAwait(false))
             {
                 entries.AddRange(found.Select(static read => read.Entries is [var entry] ? EntryOf(entry) : default(EventStoreEntry?)));
                 revision = found.Revision;
@@ -123,6 +125,9 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Task.Delay(span, cancel);
 
     private IEnumerable<byte[][]> Split(IReadOnlyList<byte[]> keys) => keys.Chunk(Math.Min(KeysAtOnce, limits.Operations));
+
+    private KvTransaction ReadOf(byte[][] keys, KvReadOptions options) =>
+        client.Transaction().Then([.. keys.Select(key => KvOperation.Get(key.AsMemory(), options))]);
 
     private async Task<EventStoreCommit> SendAsync(IReadOnlyList<EventStoreWrite> writes)
     {

@@ -73,9 +73,9 @@ internal sealed class ProjectionCandidate(ProjectionDefinition projection, strin
     /// <summary>After a registration, all held events are checked once, because an earlier version may have had another tag.</summary>
     private async Task ReleaseAsync(CancellationToken cancel)
     {
-        if (_owner is not null && _state is { Position: { } position, Registration.ModRevision: var registration })
+        if (_owner is not null && _state is { Newest: { } offset, Registration.ModRevision: var registration })
         {
-            var before = registration == _checkedRegistration ? EventPosition.RevisionOf(position + 1) : EventKeys.MaxNumber;
+            var before = registration == _checkedRegistration ? offset.NextRevision : EventKeys.MaxNumber;
             await new ProjectionCleanup(projection.Store, projection.Journal.Keys, projection.Options.Name).ReleaseAsync(before, cancel).ConfigureAwait(false);
             _checkedRegistration = registration;
         }

@@ -15,8 +15,10 @@ internal sealed record ProjectionState(
 
     public bool NeedsRegistration => _registeredVersion < Version && !IsSuperseded;
 
-    /// <summary>The position of the highest version; null before it has started.</summary>
-    public long? Position => _offset?.Version >= Math.Max(HighestVersion, Version) ? _offset.Position : null;
+    /// <summary>The offset of the highest version; null before it has started.</summary>
+    public ProjectionOffset? Newest => _offset?.Version >= Math.Max(HighestVersion, Version) ? _offset : null;
+
+    public long? Position => Newest?.Position;
 
     /// <summary>Why this process could not run the projection if it had to; null if it could.</summary>
     public string? Obstacle

@@ -61,7 +61,8 @@ internal sealed class ExtensionHistory
     private static string TextOf(ByteString bytes)
     {
         var text = Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, MaxTextBytes)]);
-        return string.Concat(text.Select(static letter => char.IsControl(letter) ? '?' : letter)) + (bytes.Length > MaxTextBytes ? "…" : "");
+        var printable = string.Concat(text.Select(static letter => char.IsControl(letter) ? '?' : letter));
+        return bytes.Length > MaxTextBytes ? $"{printable}…" : printable;
     }
 
     private Line Add(Queue<Line> lines, long ticks, int machine, string text)
