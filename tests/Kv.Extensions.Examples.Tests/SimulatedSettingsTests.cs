@@ -37,6 +37,14 @@ public class SimulatedSettingsTests() : KvExtensionTest($$"""
     });
 
     [Fact]
+    public void A_transaction_that_a_real_member_refuses_is_refused()
+    {
+        var scenario = new KvScenario { Seeds = [1], Clients = static store => store.CommitAsync(new KvTxn().Put("", "a")), Eventually = static _ => true };
+
+        Assert.Contains(nameof(KvException), Assert.ThrowsAny<Exception>(() => Simulate<Greeter>(scenario)).ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_same_settings_work_for_a_single_node()
     {
         var kv = await StartNodeAsync();

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Kv.Actors.Apply;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -52,6 +53,11 @@ public sealed class KvSimulation
     public async Task<KvTxnResult> CommitAsync(KvTxn txn)
     {
         ArgumentNullException.ThrowIfNull(txn);
+        if (RequestValidation.CheckTxn(txn.Request, int.MaxValue) is var invalid and not KvError.None)
+        {
+            throw new KvException(invalid);
+        }
+
         while (true)
         {
             var reply = await _caller.Call(
