@@ -27,9 +27,13 @@ internal sealed class OrderIndexer(RetryingEventStore store, EventKeys keys, Ord
     private const int ChunkBytes = 32 * 1024;
     private const int SweepBytes = 256 * 1024;
 
+    /// <summary>Sweeps are this much rarer while no event is known to be deleted. They continue, because release 0.3.0 does not record deletions.</summary>
+    private const int SparseSweeps = 16;
+
     private readonly List<OrderEntry> _pending = [];           // of whole revisions, in order
     private int _pendingBytes;
     private Head _head;
+    private bool _hasDeletions = true;
 
     /// <summary>Indexes every event that was acknowledged before the call.</summary>
     /// <returns>The revision up to which the index is complete.</returns>
@@ -167,7 +171,8 @@ internal sealed class OrderIndexer(RetryingEventStore store, EventKeys keys, Ord
                 write.Puts.Add((EventKeys.Numbered(keys.OrderRoot, revision), OrderChunk.Encode(_pending)));
             }
 
-            await CommitAsync(write, _head with { Indexed = revision, Unswept = _head.Unswept + (isSwept ? _pending.Count : 0) }, cancel).ConfigureAwait(false);
+            var counted = _hasDeletions ? _pending.Count : (_pending.Count + SparseSweeps - 1) / SparseSweeps;
+            await CommitAsync(write, _head with { Indexed = revision, Unswept = _head.Unswept + (isSwept ? counted : 0) }, cancel).ConfigureAwait(false);
         }
 
         _pending.Clear();
@@ -214,6 +219,9 @@ internal sealed class OrderIndexer(RetryingEventStore store, EventKeys keys, Ord
                 write.Puts.Add((key, OrderChunk.Encode(kept)));
             }
         }
+
+        var (lastDeletion, _) = await store.GetAsync([keys.DeletedTag(null)], cancel).ConfigureAwait(false);
+        _hasDeletions = existing.Count < entries || lastDeletion[0] is not null;
 
         var unswept = entries == 0 ? 0 : Math.Max(0, _head.Unswept - ((entries + 1) / 2));
         return await CommitAsync(write, _head with { SweepFrom = next, Unswept = unswept }, cancel).ConfigureAwait(false);
