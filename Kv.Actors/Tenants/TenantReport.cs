@@ -30,4 +30,6 @@ internal sealed record TenantReport(
     string? UsedUpShare = null,
     long KeyMemoryBytes = 0,
     long KeyMemoryShareBytes = 0,
-    long LeaseShare = 0);
+    long LeaseShare = 0,
+    string? LockedOut = null,
+    string? NotIsolated = null);

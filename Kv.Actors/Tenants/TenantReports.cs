@@ -5,6 +5,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Requests;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
+using Kv.Actors.Tenants.Definitions;
 using Kv.Actors.Tenants.Records;
 
 namespace Kv.Actors.Tenants;
@@ -12,6 +13,8 @@ namespace Kv.Actors.Tenants;
 /// <summary>Collects the usage of tenants for the command, the web UI and the metrics. Thread-safe.</summary>
 internal sealed class TenantReports(RunningCore node, RequestGate gate, OpenClients clients, TenantHistory history, TenantPeers peers)
 {
+    private volatile TenantAccess? _access;
+
     private StoreRoot Root => node.Setup.Member.PublishedState.Current;
 
     /// <summary>Returns the tenants that a user may see: all for root, and otherwise the user's own.</summary>
@@ -42,6 +45,13 @@ internal sealed class TenantReports(RunningCore node, RequestGate gate, OpenClie
             .Where(static answer => answer.Loads is null)
             .Select(static answer => $"member {answer.Member.Name} ({answer.Member.Id}) does not answer, so its clients and requests are missing");
         return new TenantList([.. reports], [.. warnings]);
+    }
+
+    /// <summary>Reports on all tenants, without asking other members and without a scan.</summary>
+    public IReadOnlyList<TenantReport> ListWithoutLoads(StoreRoot root)
+    {
+        var claimant = root.Tenants.All.Any(history.IsHeldByOthers) ? history.OldestClaim()?.Claimant : null;
+        return [.. root.Tenants.All.Select(tenant => Report(root, tenant, [], history.IsHeldByOthers(tenant) ? claimant : null))];
     }
 
     /// <summary>Returns this member's load for each tenant.</summary>
@@ -110,7 +120,11 @@ internal sealed class TenantReports(RunningCore node, RequestGate gate, OpenClie
         UsedUpShareOf(root, tenant),
         gate.Decisions.KeyMemoryShareOf(root, tenant).Used,
         gate.Decisions.KeyMemoryShareOf(root, tenant).Size,
-        gate.Decisions.LeaseShareOf(root, tenant).Size);
+        gate.Decisions.LeaseShareOf(root, tenant).Size,
+        AccessIn(root).WhyLockedOut(tenant),
+        AccessIn(root).WhyNotIsolated(tenant));
+
+    private TenantAccess AccessIn(StoreRoot root) => _access is { } known && known.IsOf(root) ? known : _access = new TenantAccess(root.Auth, root.Tenants);
 
     private string? UsedUpShareOf(StoreRoot root, Tenant tenant)
     {

@@ -18,7 +18,9 @@ const named = (detailsOf) => ({
   cell: (tenant) => [userText(tenant.name), h('span.who', detailsOf(tenant).map(userText))],
 });
 
-function status({ full, heldBy, usedUpShare }) {
+function status({ full, heldBy, usedUpShare, lockedOut, notIsolated }) {
+  if (lockedOut) return [h('span.status.critical', 'locked out'), ' ', userText(lockedOut)];
+  if (!full && notIsolated) return [h('span.status.warning', 'not isolated'), ' ', userText(notIsolated)];
   if (!full) return h('span.status.passing', 'ok');
   const share = usedUpShare ? ` It has used its share of the ${usedUpShare}.` : null;
   return [h('span.status.critical', 'full'), heldBy ? [' Its history is claimed by ', userText(heldBy), '.'] : share];
@@ -34,7 +36,7 @@ const spaceTable = () => table({
   keyOf: (tenant) => tenant.name,
   columns: [
     named((tenant) => [...tenant.prefixes, ...tenant.subtrees]),
-    { head: 'Status', isLong: true, value: ({ full, heldBy, usedUpShare }) => [full, heldBy, usedUpShare], cell: status },
+    { head: 'Status', isLong: true, value: ({ full, heldBy, usedUpShare, lockedOut, notIsolated }) => [full, heldBy, usedUpShare, lockedOut, notIsolated], cell: status },
     column('Size with history', (tenant) => tenant.bytes, bytes),
     column('Quota', (tenant) => tenant.quotaBytes, (quota) => (quota === 0 ? 'none' : bytes(quota))),
     column('Keys', (tenant) => tenant.keys),
