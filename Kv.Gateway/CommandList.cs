@@ -1,6 +1,7 @@
 using System.Text;
 using Kv.Gateway.Commands;
 using Kv.Gateway.Commands.Backups;
+using Kv.Gateway.Commands.ClusterStatus;
 using Kv.Gateway.Commands.ImportZooKeeper;
 using Kv.Gateway.Commands.Recover;
 using Kv.Gateway.Commands.Tenants;
@@ -14,7 +15,10 @@ internal static class CommandList
 {
     /// <summary>The commands, in the order of <c>--help</c>.</summary>
     public static IReadOnlyList<CommandDefinition> All { get; } =
-        [RecoverCommand.Definition, UndoCommand.Definition, BackupsCommand.Definition, TenantCommand.Definition, ImportCommand.Definition];
+    [
+        StatusCommand.Definition, RecoverCommand.Definition, UndoCommand.Definition, BackupsCommand.Definition, TenantCommand.Definition,
+        ImportCommand.Definition,
+    ];
 
     /// <summary>Returns the command that the first argument names; null if the arguments are the server's.</summary>
     public static CommandDefinition? Find(IReadOnlyList<string> commandLine) =>

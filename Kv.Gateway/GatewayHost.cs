@@ -6,6 +6,7 @@ using Kv.Gateway.AspNetCore;
 using Kv.Gateway.Config;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Kestrel;
+using Kv.Gateway.Logging;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
@@ -26,14 +27,12 @@ internal static class GatewayHost
     {
         var log = logs.CreateLogger("gateway");
         var tls = ClientTls.Open(options, log);
-        if (tls is not null)
-        {
-            metrics.CertificateEnd.With("client").From(tls.FindEnd);
-        }
+        tls?.PublishEnds(metrics);
 
         var libraries = new LoggerFactory([logs], LibraryLogFilter());
         var stopping = new CancellationTokenSource();
-        var protocols = new ProtocolList(new ProtocolContext(options, node, metrics, libraries, log, stopping.Token));
+        var warnings = (logs as KvLoggerProvider)?.Warnings;
+        var protocols = new ProtocolList(new ProtocolContext(options, node, metrics, libraries, log, stopping.Token) { Warnings = warnings });
         var listeners = ListenersOf(protocols, options);
         var pipeline = CreatePipeline(protocols, listeners, options);
         var kestrel = CreateKestrelOptions(options);

@@ -1,4 +1,5 @@
 using Kv.Gateway.Consul;
+using Kv.Gateway.Diagnosis;
 using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Tenants;
@@ -31,10 +32,11 @@ internal sealed class ProtocolList : IAsyncDisposable
 
         var json = Etcd.Json(TextResponses.NotFound, new HttpAccess([], ["*"]), takesCertificates: true);      // its users check the origin themselves
         var undo = new UndoProtocol(context, json.Handle);
-        _all.AddRange([Etcd, undo, new TenantProtocol(context)]);
+        var diagnosis = new DiagnosisProtocol(context, Etcd);
+        _all.AddRange([Etcd, undo, new TenantProtocol(context), diagnosis]);
         if (context.Options.EnableUi)
         {
-            _all.Add(new UiProtocol(context, Etcd, undo.UseChecked(json.Handle), new ConsulInventory(), new ZooKeeperNodeTree()));
+            _all.Add(new UiProtocol(context, diagnosis, undo.UseChecked(json.Handle), new ConsulInventory(), new ZooKeeperNodeTree()));
         }
 
         if (context.Options.Consul is { } consul)

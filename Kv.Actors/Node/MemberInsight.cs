@@ -7,6 +7,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Replication;
+using Kv.Actors.Settings;
 using Kv.Actors.State;
 using Kv.Persistence.Io;
 
@@ -89,6 +90,9 @@ public sealed class MemberInsight
             return late;
         }
     }
+
+    /// <inheritdoc cref="SettingsList.Of"/>
+    internal IEnumerable<string> ListSettings() => SettingsList.Of(_node.System.Settings.Config);
 
     /// <summary>Returns how far this leader has replicated to a member; null if Raft does not track that member or does not answer in time.</summary>
     internal async Task<MemberProgress?> FindProgressAsync(NodeId member)

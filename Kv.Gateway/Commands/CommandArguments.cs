@@ -77,6 +77,14 @@ internal sealed class CommandArguments
     public bool IsOn(string name) =>
         this[name] is { } text && (FlagText.Bool(text) ?? throw new FormatException($"--{name} must be true or false, not \"{text}\""));
 
+    /// <summary>Reads <c>-w</c> or <c>--write-out</c>.</summary>
+    public bool WritesJson() => (this["w"] ?? this["write-out"]) switch
+    {
+        null or "simple" or "table" => false,
+        "json" => true,
+        var format => throw new FormatException($"--write-out must be simple, table or json, not \"{format}\""),
+    };
+
     /// <summary>Returns the credentials and timeouts.</summary>
     /// <param name="keyAdvice">Appended to the error for <c>--key</c> without <c>--cert</c>.</param>
     public EtcdClientOptions ReadConnection(string keyAdvice = "")

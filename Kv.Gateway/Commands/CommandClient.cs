@@ -27,6 +27,9 @@ internal sealed class CommandClient(IReadOnlyList<Uri> endpoints, EtcdClientOpti
     /// <summary>The connection to the preferred member, with its token.</summary>
     private HttpClient? _http;
 
+    /// <summary>Changes each request before it is sent.</summary>
+    public Action<HttpRequestMessage>? Prepare { get; init; }
+
     private Uri Endpoint => endpoints[_preferred];
 
     /// <summary>Makes a call, beginning at the member that answered the last one.</summary>
@@ -139,6 +142,7 @@ internal sealed class CommandClient(IReadOnlyList<Uri> endpoints, EtcdClientOpti
         {
             Content = new ByteArrayContent(body) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } },
         };
+        Prepare?.Invoke(request);
         var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel).ConfigureAwait(false);
         if (response.IsSuccessStatusCode)
         {

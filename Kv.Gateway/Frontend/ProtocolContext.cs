@@ -59,6 +59,9 @@ internal sealed class ProtocolContext : IDisposable
     /// <summary>The gateway's own logger.</summary>
     public ILogger Log { get; }
 
+    /// <summary>Null for an embedded member, whose log belongs to the application.</summary>
+    public RecentWarnings? Warnings { get; init; }
+
     public TimeProvider Clock { get; } = TimeProvider.System;
 
     /// <summary>Cancelled before the listeners close, so that open streams do not delay the shutdown.</summary>

@@ -136,8 +136,17 @@ public sealed class KvLoggerActor : UntypedActor, IRequiresMessageQueue<ILoggerM
             cause = null;
         }
 
-        sink.Write(level, caller, text, CollectionsMarshal.AsSpan(fields), cause);
+        sink.Write(level, caller, text, CollectionsMarshal.AsSpan(fields), cause, IsForeign(logged));
     }
+
+    /// <summary>An extension can log under any name, but the native program has none.</summary>
+    private static bool IsForeign(LogEvent logged) => logged.LogClass switch
+    {
+        _ when logged.LogSource?.Contains("extension", StringComparison.OrdinalIgnoreCase) == true => true,
+        var type when type == typeof(DummyClassForStringSources) => RuntimeFeature.IsDynamicCodeSupported && logged.Message is not ActorLogLine,
+        { Namespace: "Kv.Actors.Extensions" or "Kv.Actors.Clustering" } => true,
+        var type => type?.Assembly.GetName().Name is not ("Kv.Actors" or "Kv.Persistence"),
+    };
 
     private static KvLogLevel LevelOf(LogEvent logged) => logged.LogLevel() switch
     {

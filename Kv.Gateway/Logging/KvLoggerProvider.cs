@@ -12,6 +12,8 @@ public sealed class KvLoggerProvider(LogSink sink) : ILoggerProvider
 {
     private readonly ConcurrentDictionary<string, ILogger> _loggers = new(StringComparer.Ordinal);
 
+    internal RecentWarnings Warnings => sink.Warnings;
+
     /// <inheritdoc/>
     public ILogger CreateLogger(string categoryName) => _loggers.GetOrAdd(categoryName, static (name, sink) => new KvLogger(sink, name), sink);
 
@@ -49,7 +51,7 @@ public sealed class KvLoggerProvider(LogSink sink) : ILoggerProvider
             var (caller, message) = state is IPlacedLine placed
                 ? (placed.Caller, placed.Message)
                 : (eventId.Id == 0 ? _source : $"{_source}:{eventId.Id}", formatter(state, exception));
-            sink.Write(Level(logLevel), caller, message, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(fields), exception);
+            sink.Write(Level(logLevel), caller, message, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(fields), exception, state is not IPlacedLine);
         }
 
         private static KvLogLevel Level(LogLevel level) => level switch

@@ -52,6 +52,8 @@ public sealed class LogSink : IDisposable
         set => Volatile.Write(ref _level, (int)value);
     }
 
+    internal RecentWarnings Warnings { get; } = new();
+
     /// <summary>Whether lines of <paramref name="level"/> are written.</summary>
     public bool IsEnabled(KvLogLevel level) => (int)level >= Volatile.Read(ref _level);
 
@@ -61,11 +63,20 @@ public sealed class LogSink : IDisposable
     /// <param name="message">Constant text; variable data goes into the fields.</param>
     /// <param name="fields">The fields, in output order.</param>
     /// <param name="exception">Written as the fields <c>error</c> and <c>stacktrace</c>.</param>
-    public void Write(KvLogLevel level, string caller, string message, ReadOnlySpan<LogField> fields, Exception? exception = null)
+    public void Write(KvLogLevel level, string caller, string message, ReadOnlySpan<LogField> fields, Exception? exception = null) =>
+        Write(level, caller, message, fields, exception, isForeign: false);
+
+    /// <param name="isForeign">Whether an extension or a library has made the text, which may then hold values.</param>
+    internal void Write(KvLogLevel level, string caller, string message, ReadOnlySpan<LogField> fields, Exception? exception, bool isForeign)
     {
         if (!IsEnabled(level))
         {
             return;
+        }
+
+        if (level >= KvLogLevel.Warn)
+        {
+            Warnings.Add(level, TimeText(), caller, isForeign ? "see the member's log" : message, isForeign ? [] : fields, exception);
         }
 
         var line = new ArrayBufferWriter<byte>(256);

@@ -1,5 +1,7 @@
 using System.Text.Json;
 using Kv.Actors.Membership;
+using Kv.Gateway.Diagnosis;
+using Kv.Gateway.Diagnosis.Findings;
 using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;
@@ -20,6 +22,10 @@ internal sealed class AuthorReport
             .DistinctBy(static known => known.Author.Revision)
             .ToDictionary(static known => known.Author.Revision);
     }
+
+    /// <summary>Asks all members for the authors of some revisions.</summary>
+    public static async Task<AuthorReport> FindAsync(MemberReports reports, IEnumerable<long> revisions) =>
+        new(await reports.AskAsync(new MemberFiguresRequest { Authors = true, Revisions = { revisions } }).ConfigureAwait(false));
 
     /// <summary>Writes <c>by</c>: the author of a revision, or null if no member knows it.</summary>
     /// <param name="json">Takes the property.</param>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Kv.Gateway.Diagnosis.Findings;
 using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;
@@ -43,7 +44,8 @@ internal static class BackupOverview
             return;
         }
 
-        var (id, newest) = known.MaxBy(static one => (one.Backup.Index, one.Backup.LagMs));
+        var newest = BackupRules.Newest(known.Select(static one => one.Backup))!;
+        var id = known.Find(one => ReferenceEquals(one.Backup, newest)).Id;
         var failed = known.Find(static one => one.Backup.Error.Length > 0);
         json.WriteStartObject("continuousBackup");
         json.WriteNumber("at", newest.HasAtMs ? newest.AtMs : (long?)null);
@@ -57,11 +59,9 @@ internal static class BackupOverview
         json.WriteEndObject();
     }
 
-    /// <summary>Writes the point of the newest check, unless one of the members that know this check has withdrawn it.</summary>
     private static void WriteVerified(Utf8JsonWriter json, IEnumerable<ContinuousBackupFigures> backups)
     {
-        var bestInformed = backups.MaxBy(static backup => (backup.Check, backup.Verified is null));
-        if (bestInformed?.Verified is not { } verified)
+        if (BackupRules.Verified(backups) is not { } verified)
         {
             json.WriteNull("verified");
             return;

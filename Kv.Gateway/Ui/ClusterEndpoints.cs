@@ -6,6 +6,8 @@ using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Tenants;
 using Kv.Gateway.Config;
+using Kv.Gateway.Diagnosis;
+using Kv.Gateway.Diagnosis.Findings;
 using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;
@@ -65,9 +67,13 @@ internal sealed class ClusterEndpoints
         var user = await UiUser.FindAsync(http, _setup, needsUser: false).ConfigureAwait(false);
         var members = await _members.GetAsync().ConfigureAwait(false);
         var node = _setup.Node();
+        var facts = _setup.Diagnosis.FactsOf(members);
+        var findings = await _setup.Diagnosis.FindAsync(facts, user.Name, user.IsAdmin).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json =>
         {
-            Write(json, node, user, members, _setup.Clock.GetUtcNow());
+            Write(json, node, user, members, facts, _setup.Clock.GetUtcNow());
+            json.WritePropertyName("findings");
+            JsonSerializer.Serialize(json, findings, StatusWire.Default.IReadOnlyListFinding);
             json.WriteBoolean("nodeTree", !user.IsAnonymous && _setup.Tree.Exists(user.Root));
             json.WriteBoolean("tenants", TenantReports.VisibleTo(user.Root, user.Name ?? "").Count > 0);
         }).ConfigureAwait(false);
@@ -92,7 +98,7 @@ internal sealed class ClusterEndpoints
         json.WriteEndArray();
     });
 
-    private static void Write(Utf8JsonWriter json, KvNode node, UiUser user, MemberReport[] members, DateTimeOffset now)
+    private static void Write(Utf8JsonWriter json, KvNode node, UiUser user, MemberReport[] members, ClusterFacts facts, DateTimeOffset now)
     {
         var (root, raft) = (user.Root, node.Status.Raft);
         json.WriteNumber("now", now.ToUnixTimeMilliseconds());
@@ -111,17 +117,16 @@ internal sealed class ClusterEndpoints
         json.WriteEndObject();
         json.WriteBoolean("write", node.Settings.UiWrites);
         json.WriteStartArray("members");
-        var newest = members.Max(static member => member.Figures?.CommitIndex);
         foreach (var member in members)
         {
-            Write(json, node, user, member, AnswersOf(member.Member.Id, members), newest, now);
+            Write(json, user, member.Member, facts, now);
         }
 
         json.WriteEndArray();
         json.WriteStartArray("alarms");
         foreach (var alarm in root.Alarms.All)
         {
-            Write(json, alarm, root.Kv.CurrentRevision);
+            Write(json, alarm, AlarmRules.Explain(facts, alarm));
         }
 
         json.WriteEndArray();
@@ -202,30 +207,19 @@ internal sealed class ClusterEndpoints
         json.WriteEndArray();
     }
 
-    /// <summary>Returns the best round-trip times that any peer measured to a member. The best counts because a slow member sees all others as slow.</summary>
-    private static AnswerFigures? AnswersOf(NodeId member, MemberReport[] members) => members
-        .Where(static report => report.Figures is not null)
-        .SelectMany(static report => report.Figures!.Answers)
-        .Where(answers => answers.Member == member.Value)
-        .MinBy(static answers => (answers.LateSeconds, answers.LongestMs));
-
-    private static void Write(Utf8JsonWriter json, KvNode node, UiUser user, MemberReport report, AnswerFigures? answers, ulong? newest, DateTimeOffset now)
+    private static void Write(Utf8JsonWriter json, UiUser user, ClusterMember member, ClusterFacts cluster, DateTimeOffset now)
     {
-        var (member, figures) = report;
-        var state = StateOf(node, member);
-        if (state is "unreachable" or "starting")
-        {
-            (figures, answers) = (null, null);                 // the cached report predates the loss of the member
-        }
-
+        var facts = cluster.Find(member.Id.Value)!;
+        var figures = facts.Figures;
+        var answers = cluster.AnswersOf(facts);
         json.WriteStartObject();
         json.WriteString("id", member.Id.ToString());
         json.WriteString("name", member.Name);
         json.WriteStrings("clientUrls", user.IsAnonymous ? [] : member.ClientUrls);
         json.WriteStrings("peerUrls", user.IsAnonymous ? [] : member.PeerUrls);
-        json.WriteString("state", state);
+        json.WriteString("state", facts.State);
         json.WriteString("version", figures?.Version);
-        json.WriteNumber("lag", figures is null ? (long?)null : Math.Max(0, (long)(newest ?? 0) - (long)figures.AppliedIndex));
+        json.WriteNumber("lag", cluster.LagOf(facts));
         json.WriteNumber("roundTripMs", answers?.LongestMs);
         json.WriteNumber("lateSeconds", answers?.LateSeconds);
         json.WriteNumber("syncP99Ms", figures is { HasSyncP99Ms: true } ? figures.SyncP99Ms : (double?)null);
@@ -238,42 +232,13 @@ internal sealed class ClusterEndpoints
         json.WriteEndObject();
     }
 
-    private static string StateOf(KvNode node, ClusterMember member) =>
-        member.Id.Value == node.Status.Raft.Leader ? "leader"
-        : member.Id != node.Status.Self && node.Peers.ConnectedSince(member.Id) is null ? (member.Name.Length == 0 ? "starting" : "unreachable")
-        : member.IsLearner ? "learner"
-        : "follower";
-
-    /// <summary>Writes an alarm with the remedy from docs/operating/recovery.md and docs/operating/monitoring.md.</summary>
-    private static void Write(Utf8JsonWriter json, AlarmMember alarm, long revision)
+    private static void Write(Utf8JsonWriter json, AlarmMember alarm, Finding finding)
     {
-        var member = new NodeId(alarm.MemberID).ToString();
-
-        // A repeated compaction fails, which must not prevent the next command.
-        var freeSpace = $"etcdctl compact --physical --command-timeout=10m {revision}; etcdctl alarm disarm";
-        var (name, advice, command) = alarm.Alarm switch
-        {
-            AlarmType.Nospace when alarm.MemberID == AlarmSet.MemoryId.Value => (
-                "NOSPACE",
-                "The keys have filled their memory, and writes fail. Compact the history. If that is not enough, delete keys first, "
-                    + "or give the members more memory. The alarm clears itself when there is room.",
-                freeSpace),
-            AlarmType.Nospace => (
-                "NOSPACE",
-                "The store has reached its quota, and writes fail. Compact the history, then clear the alarm. If it comes back at once, "
-                    + "delete keys or raise --quota-backend-bytes.",
-                freeSpace),
-            _ => (
-                "CORRUPT",
-                "The data of this member differ from the others', and writes fail. Remove the member, clear the alarm, "
-                    + "and add the member again with an empty data directory.",
-                $"etcdctl member remove {member} && etcdctl alarm disarm"),
-        };
         json.WriteStartObject();
-        json.WriteString("member", member);
-        json.WriteString("name", name);
-        json.WriteString("advice", advice);
-        json.WriteString("command", command);
+        json.WriteString("member", new NodeId(alarm.MemberID).ToString());
+        json.WriteString("name", alarm.Alarm == AlarmType.Nospace ? "NOSPACE" : "CORRUPT");
+        json.WriteString("advice", $"{finding.Summary} {finding.Advice}");
+        json.WriteString("command", finding.Command);
         json.WriteEndObject();
     }
 }

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Gateway.Diagnosis;
 
 namespace Kv.Gateway.Ui;
 
@@ -107,7 +108,7 @@ internal sealed class KeyEndpoints(UiSetup setup, MemberReports reports)
             bytes += Math.Min(version.ValueLength, MaxOldValueBytes);
         }
 
-        var authors = await reports.FindAuthorsAsync(versions.Select(static version => version.ModRevision)).ConfigureAwait(false);
+        var authors = await AuthorReport.FindAsync(reports, versions.Select(static version => version.ModRevision)).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json =>
         {
             authors.WriteSources(json);

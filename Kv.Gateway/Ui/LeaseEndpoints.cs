@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
+using Kv.Gateway.Diagnosis;
 
 namespace Kv.Gateway.Ui;
 
@@ -55,7 +56,7 @@ internal sealed class LeaseEndpoints(UiSetup setup, MemberReports reports, UiSca
         var page = await scans.RunAsync(
             isTimeUp => query.Select(index.Locks, name => query.Matches(name.Name) && IsVisible(view, name), name => RowOf(view, name), isTimeUp),
             http).ConfigureAwait(false);
-        var asked = reports.FindAuthorsAsync(page.Rows.SelectMany(static row => row.First).Select(static entry => entry.Revision));
+        var asked = AuthorReport.FindAsync(reports, page.Rows.SelectMany(static row => row.First).Select(static entry => entry.Revision));
         var remaining = await RemainingAsync(page.Rows.SelectMany(static row => row.First.Take(1)).Select(static entry => entry.Lease)).ConfigureAwait(false);
         var authors = await asked.ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json => page.WriteTo(json, row =>

@@ -2,6 +2,7 @@ using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Node;
+using Kv.Gateway.Diagnosis;
 
 namespace Kv.Gateway.Ui;
 
@@ -48,7 +49,7 @@ internal sealed class PrefixUsage
         var kv = _setup.Node().PublishedState.Current.Kv;
         if (kv.Count(KeyRange.All) <= MaxCounted)              // small enough to scan each time, so a new store does not look empty for minutes
         {
-            return await UiWork.RunAsync(() => Join(kv, WeighAll(kv))).ConfigureAwait(false);
+            return await LowPriorityWork.RunAsync(() => Join(kv, WeighAll(kv))).ConfigureAwait(false);
         }
 
         var walk = _walk.GetAsync();
@@ -60,7 +61,7 @@ internal sealed class PrefixUsage
         }
 
         var sizes = _sizes ?? await walk.ConfigureAwait(false);
-        return await UiWork.RunAsync(() => Join(kv, sizes)).ConfigureAwait(false);
+        return await LowPriorityWork.RunAsync(() => Join(kv, sizes)).ConfigureAwait(false);
     }
 
     /// <summary>Merges the largest prefixes with the most written prefixes.</summary>
@@ -85,7 +86,7 @@ internal sealed class PrefixUsage
     private async Task<IReadOnlyList<FolderSum>> WalkAsync()
     {
         var kv = _setup.Node().PublishedState.Current.Kv;
-        var sizes = await UiWork.RunAsync(() => WeighAll(kv)).ConfigureAwait(false);
+        var sizes = await LowPriorityWork.RunAsync(() => WeighAll(kv)).ConfigureAwait(false);
         _sizes = sizes;
         return sizes;
     }

@@ -1,4 +1,5 @@
 using Kv.Actors.State;
+using Kv.Gateway.Diagnosis;
 
 namespace Kv.Gateway.Ui;
 
@@ -32,7 +33,7 @@ internal sealed class SharedIndex<T>(UiSetup setup, Func<StoreRoot, T> build)
                 return last;
             }
 
-            var index = await UiWork.RunAsync(() => build(root)).ConfigureAwait(false);
+            var index = await LowPriorityWork.RunAsync(() => build(root)).ConfigureAwait(false);
             _last = index;
             (_appliedIndex, _built) = (root.AppliedIndex, setup.Clock.GetTimestamp());
             return index;

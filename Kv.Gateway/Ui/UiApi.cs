@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Gateway.Diagnosis;
 
 namespace Kv.Gateway.Ui;
 

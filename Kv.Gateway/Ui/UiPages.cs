@@ -21,39 +21,31 @@ internal sealed class UiPages : IAsyncDisposable
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; "
         + "frame-ancestors 'none'";
 
-    private static readonly TimeSpan _firstSample = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _cleanupInterval = TimeSpan.FromSeconds(10);
 
     private readonly UiSetup _setup;
     private readonly UiGuard _guard;
     private readonly UiFiles _files = new();
-    private readonly MetricsHistory _history;
-    private readonly MemberReports _reports;
     private readonly UiApi _api;
-    private ITimer? _sampling;
+    private ITimer? _cleanup;
 
     /// <summary>Creates the handlers; no background work runs before <see cref="Start"/>.</summary>
     public UiPages(UiSetup setup)
     {
         _setup = setup;
         _guard = new UiGuard(setup.HostWhitelist, () => setup.Node().PublishedState.Current.Members.All.SelectMany(static member => member.ClientUrls));
-        _history = new MetricsHistory(setup);
-        _reports = new MemberReports(setup, _history);
-        _api = new UiApi(setup, _reports);
+        _api = new UiApi(setup, setup.Reports);
     }
 
-    /// <summary>Starts sampling metrics and serving them to the other members' web UIs. Call it once the node exists.</summary>
-    public void Start()
-    {
-        _reports.Serve();
-        _sampling ??= _setup.Clock.CreateTimer(_ => Sample(), null, _firstSample, MetricsHistory.Interval);
-    }
+    /// <summary>Starts freeing the indexes that no user needs.</summary>
+    public void Start() => _cleanup ??= _setup.Clock.CreateTimer(_ => _api.DropIdleIndexes(), null, _cleanupInterval, _cleanupInterval);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        if (_sampling is not null)
+        if (_cleanup is not null)
         {
-            await _sampling.DisposeAsync().ConfigureAwait(false);
+            await _cleanup.DisposeAsync().ConfigureAwait(false);
         }
     }
 
@@ -63,12 +55,6 @@ internal sealed class UiPages : IAsyncDisposable
         http.Request.Path.Value is { } path && path.StartsWith("/ui", StringComparison.Ordinal) && (path.Length == 3 || path[3] == '/')
             ? AnswerAsync(http, path)
             : next(http);
-
-    private void Sample()
-    {
-        _history.Take();
-        _api.DropIdleIndexes();
-    }
 
     private Task AnswerAsync(HttpContext http, string path)
     {

@@ -1,21 +1,21 @@
+using Kv.Gateway.Diagnosis;
+
 namespace Kv.Gateway.Ui;
 
 /// <summary>Serves the web UI under <c>/ui/</c> on the client port.</summary>
 /// <param name="context">The member's shared services.</param>
-/// <param name="etcd">The web UI shows its calls and watches.</param>
+/// <param name="diagnosis">Provides the members' reports and the findings.</param>
 /// <param name="calls">Serves the calls under <c>/v3/</c> through which the web UI makes changes, without checking their origin.</param>
 /// <param name="inventory">Reads the services, sessions and locks that the web UI lists.</param>
 /// <param name="tree">Reads the tree of nodes.</param>
-internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd, RequestDelegate calls, IInventory inventory, INodeTree tree) : IProtocol
+internal sealed class UiProtocol(ProtocolContext context, DiagnosisProtocol diagnosis, RequestDelegate calls, IInventory inventory, INodeTree tree) : IProtocol
 {
     private readonly UiPages _pages = new(new UiSetup
     {
         Node = context.Node,
         FindInsight = () => context.Insight,
-        Samples = etcd.Samples!,
-        Watches = etcd.Watches!,
-        CallsOf = path => etcd.Calls.Find(path)?.Calls ?? 0,
-        Authors = context.Authors,
+        Reports = diagnosis.Reports,
+        Diagnosis = diagnosis.Cluster,
         Inventory = inventory,
         Tree = tree,
         Authorizer = () => context.Authorizer,

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Gateway.Diagnosis;
 
 namespace Kv.Gateway.Ui;
 
@@ -28,7 +29,9 @@ internal sealed class UiScans(TimeProvider clock, string busy)
         var began = clock.GetTimestamp();
         try
         {
-            return await UiWork.RunAsync(() => scan(() => clock.GetElapsedTime(began) >= _limit || aborted.IsCancellationRequested)).ConfigureAwait(false);
+            return await LowPriorityWork.RunAsync(() => scan(IsOver)).ConfigureAwait(false);
+
+            bool IsOver() => clock.GetElapsedTime(began) >= _limit || aborted.IsCancellationRequested;
         }
         finally
         {

@@ -1,7 +1,6 @@
 using Kv.Actors.Node;
-using Kv.Gateway.Audit;
 using Kv.Gateway.Auth;
-using Kv.Gateway.Services;
+using Kv.Gateway.Diagnosis;
 
 namespace Kv.Gateway.Ui;
 
@@ -17,16 +16,9 @@ internal sealed record UiSetup
     /// <summary>Read access to the node's internals.</summary>
     public MemberInsight Insight => FindInsight();
 
-    /// <summary>Load by client and method, from a sample of the calls.</summary>
-    public required CallSamples Samples { get; init; }
+    public required MemberReports Reports { get; init; }
 
-    public required OpenWatches Watches { get; init; }
-
-    /// <summary>Returns the number of calls of a method so far, by its path.</summary>
-    public required Func<string, long> CallsOf { get; init; }
-
-    /// <summary>The authors of this member's newest changes; null when the audit log is off.</summary>
-    public required ChangeAuthors? Authors { get; init; }
+    public required ClusterDiagnosis Diagnosis { get; init; }
 
     /// <summary>Reads services, sessions and their locks.</summary>
     public required IInventory Inventory { get; init; }

@@ -1,4 +1,4 @@
-# Alerts for Prometheus: list this file in rule_files. docs/operating/monitoring.md says what to do about each.
+# Alerts for Prometheus: list this file in rule_files. "kvactors status" says what to do about each.
 groups:
   - name: kvactors
     rules:

@@ -58,6 +58,8 @@ public sealed class FolderOrderTests
             ["Transport"],
             ["Frontend"],
             ["Protocols/*"],
+            ["Diagnosis/Findings"],
+            ["Diagnosis"],
             ["Ui"],
             ["Hosting"],
             ["Commands"],

@@ -32,6 +32,7 @@ public class TestFoldersTests
         ("Kv.Gateway/Frontend/ErrorMap.cs", "Kv.Gateway.Grpc"),
         ("Kv.Gateway/Protocols/Status/", "Kv.Gateway.Http"),
         ("tests/Kv.Gateway.Tests/Protocols/Status/", "Kv.Gateway.Tests.Http"),
+        ("Kv.Gateway/Diagnosis/Log.Findings.cs", "Kv.Gateway.Logging"),
         ("Kv.Gateway/Protocols/Consul/Requests/Log.Consul.cs", "Kv.Gateway.Logging"),
         ("Kv.Gateway/Protocols/ZooKeeper/Log.ZooKeeper.cs", "Kv.Gateway.Logging"),
     ];

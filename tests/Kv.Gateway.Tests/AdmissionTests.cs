@@ -58,7 +58,7 @@ public sealed class AdmissionTests
     };
 
     /// <summary>The protocols of status pages and of the operator's commands. Applications neither read nor write keys through them.</summary>
-    private static readonly string[] _administrative = ["StatusProtocol", "TenantProtocol", "UndoProtocol", "ImportProtocol"];
+    private static readonly string[] _administrative = ["StatusProtocol", "TenantProtocol", "UndoProtocol", "ImportProtocol", "DiagnosisProtocol"];
 
     public static TheoryData<string> Ways => [.. _ways.Keys];
 

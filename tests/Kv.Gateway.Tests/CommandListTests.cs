@@ -20,7 +20,7 @@ public sealed class CommandListTests
         Assert.EndsWith(serverHelp.Text, help, StringComparison.Ordinal);
 
         var list = help.Split("\n\n")[1].Split('\n');
-        Assert.Equal(["recover", "undo", "backups", "tenant", "import-zookeeper"], list.Select(static line => line.TrimStart().Split(' ')[0]));
+        Assert.Equal(["status", "recover", "undo", "backups", "tenant", "import-zookeeper"], list.Select(static line => line.TrimStart().Split(' ')[0]));
     }
 
     [Theory]

@@ -1,3 +1,4 @@
+using Kv.Interop.ClusterStatus;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
@@ -43,7 +44,7 @@ public sealed class LostValueTests : IDisposable
         await FailsAsync(member, "compact to revision 4", "snapshot", "save", Saved);
         await CtlAsync(member, "endpoint", "hashkv");
 
-        await CtlAsync(member, "compact", "4");
+        await new OperatorShell(member).RepairAsync("value-lost");
         Assert.DoesNotContain("compact to", await CtlAsync(member, "endpoint", "status"), StringComparison.Ordinal);
         await CtlAsync(member, "snapshot", "save", Saved);
     }

@@ -276,7 +276,7 @@ public sealed partial class MetricsAlertTests : IDisposable
     public void Every_alert_is_made_to_fire()
     {
         var tests = File.ReadAllText(Path.Combine(KvServer.Repository(), "tests", "Kv.Interop", "MetricsAlertTests.cs"));
-        var page = File.ReadAllText(Path.Combine(KvServer.Repository(), "docs", "operating", "monitoring.md"));
+        var page = File.ReadAllText(Path.Combine(KvServer.Repository(), "docs", "operating", "status.md"));
         var alerts = Alert.Matches(File.ReadAllText(In("alerts.yaml"))).Select(static name => name.Value).ToList();
         Assert.True(alerts.Count > 10);
         Assert.All(alerts, alert => Assert.Contains($"\"{alert}\"", tests, StringComparison.Ordinal));

@@ -44,6 +44,10 @@ public abstract class MetricFamily
 
     /// <summary>Label values and instrument of each series, ordered by the values.</summary>
     internal abstract IEnumerable<(string[] Values, object Instrument)> Series();
+
+    /// <summary>Reads the series of a counter or gauge, each with the value of its first label.</summary>
+    internal IEnumerable<(string Label, double Value)> Read() =>
+        Series().Select(static series => (series.Values.FirstOrDefault(""), (series.Instrument as Gauge)?.Value ?? ((Counter)series.Instrument).Value));
 }
 
 /// <summary>A metric whose series are <typeparamref name="T"/>: <see cref="Counter"/>, <see cref="Gauge"/> or <see cref="Histogram"/>.</summary>
@@ -144,6 +148,8 @@ public sealed class MetricsRegistry
     /// <summary>A counter with labels, whose owner sets the values.</summary>
     internal MetricFamily<Gauge> CopiedCounters(string name, string help, params string[] labels) =>
         Add(new MetricFamily<Gauge>(name, help, MetricKind.Counter, labels, static () => new Gauge()));
+
+    internal MetricFamily? Find(string name) => _families.GetValueOrDefault(name);
 
     private MetricFamily<T> Add<T>(MetricFamily<T> family)
         where T : class =>

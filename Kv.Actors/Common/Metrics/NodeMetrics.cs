@@ -197,6 +197,9 @@ public sealed class NodeMetrics
     /// </summary>
     public MetricFamily<Gauge> CertificateEnd { get; }
 
+    /// <summary>The severity of each finding, by its id, member and tenant.</summary>
+    internal MetricFamily<Gauge> Findings { get; }
+
     /// <summary><c>etcd_snap_db_save_total_duration_seconds</c>: Seconds to write a checkpoint.</summary>
     public Histogram CheckpointDuration { get; }
 
@@ -391,7 +394,9 @@ public sealed class NodeMetrics
         DiskFree = registry.Gauges("kvactors_disk_free_bytes", "Free bytes on the disk that holds the data, or the log.", "directory");
         DiskSize = registry.Gauges("kvactors_disk_size_bytes", "Size in bytes of the disk that holds the data, or the log.", "directory");
         CertificateEnd = registry.Gauges(
-            "kvactors_certificate_end_timestamp_seconds", "Unix time at which this member's client or peer certificate expires.", "use");
+            "kvactors_certificate_end_timestamp_seconds", "Unix time at which this member's client or peer certificate, or a CA, expires.", "use");
+        Findings = registry.Gauges(
+            "kvactors_finding", "A finding of kvactors status: 0 for a notice, 1 for a warning, 2 for a failure.", "id", "member", "tenant");
         BackupInterval = registry.Gauge("kvactors_backup_interval_seconds", "Seconds between two scheduled backups; 0 if none are scheduled.");
         NewestBackup = registry.Gauge(
             "kvactors_backup_newest_timestamp_seconds", "Unix time of the lineage's newest good backup in this member's directory; 0 while there is none.");

@@ -47,12 +47,19 @@ internal sealed class Refusals(NodeMetrics metrics, TimeProvider clock, Action<s
         }
 
         var shortened = string.Concat(client.EnumerateRunes().Take(MaxClientLength));
+        last.Client = shortened;
         var escaped = JsonEncodedText.Encode(shortened);
         warn($"refused client \"{escaped}\" at the limit of {limit}, which is set by {setting}; refusals since the last such line: {refusals}");
     }
 
+    /// <summary>The client of a limit's last line; null if it has had none lately.</summary>
+    public string? LastClientOf(string limit) =>
+        _lines.GetValueOrDefault(limit) is { Timestamp: { } logged } last && clock.GetElapsedTime(logged) < 2 * _logInterval ? last.Client : null;
+
     private sealed class LastLine
     {
+        public string? Client { get; set; }
+
         public long? Timestamp { get; set; }
 
         public long RefusalsSince { get; set; }

@@ -11,6 +11,15 @@ internal sealed class ClientCounts<TClient>(SharedLimit limit)
 
     public long Limit => limit.Total;
 
+    /// <summary>Returns the client that holds the most; null if there is none. O(n).</summary>
+    public TClient? FindLargest()
+    {
+        lock (_gate)
+        {
+            return _counts.DefaultIfEmpty().MaxBy(static held => held.Value).Key;
+        }
+    }
+
     /// <summary>Takes one for a client; false if the limit refuses it.</summary>
     /// <param name="client">The client.</param>
     /// <param name="isExempt">Whether it is counted without being refused.</param>

@@ -38,6 +38,13 @@ internal sealed class ClientHoldings(long largeBytes)
         return largestTenant > 2 * largestHolder ? 2 * tenantBytes >= largestTenant : 2 * ownBytes >= largestHolder;
     }
 
+    /// <summary>Returns the largest address, or the connection with the most streams and watchers; null if there is none. O(n).</summary>
+    public object? FindLargest(ClientResource resource)
+    {
+        var isAddress = resource == ClientResource.Connections;
+        return _holders.Where(holder => (holder.Key is string) == isAddress).DefaultIfEmpty().MaxBy(static holder => holder.Value).Key;
+    }
+
     /// <summary>Moves all that a connection holds to a tenant.</summary>
     public void SetTenant(ClientAccount client, int tenant)
     {

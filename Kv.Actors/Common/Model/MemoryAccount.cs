@@ -81,6 +81,20 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
         }
     }
 
+    /// <summary>Names the client that holds the most of a resource; null if there is none. O(n).</summary>
+    public string? LargestHolderOf(ClientResource resource)
+    {
+        lock (_gate)
+        {
+            var holder = _usage[(int)resource].Numbers?.FindLargest() ?? _holdings.FindLargest(resource);
+            return (holder as ClientAccount)?.Name ?? holder as string;
+        }
+    }
+
+    /// <summary>Names the largest client of the resource that takes the most memory; null if the store takes more than all clients.</summary>
+    public string? FindLargestHolder() =>
+        _storeBytes >= UsedBytes / 2 ? null : LargestHolderOf(Enum.GetValues<ClientResource>().MaxBy(resource => _usage[(int)resource].Bytes));
+
     /// <summary>Sets the memory of the store, and disconnects the clients that have used it so far.</summary>
     /// <param name="cacheBytes">Further memory, which the store gives up when <see cref="IsShort"/>.</param>
     public void SetStoreBytes(long bytes, long cacheBytes = 0)

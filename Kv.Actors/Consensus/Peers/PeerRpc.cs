@@ -25,7 +25,7 @@ public enum PeerRpc : byte
     Rejoin = 6,
 
     /// <summary>
-    /// The member's metrics, for the web UI; <c>MemberFiguresRequest</c>, <c>MemberFigures</c>. Members of the first release do not support it.
+    /// The member's metrics, for the web UI and the findings; <c>MemberFiguresRequest</c>, <c>MemberFigures</c>. The first release does not support it.
     /// </summary>
     Figures = 7,
 

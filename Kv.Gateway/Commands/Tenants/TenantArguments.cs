@@ -53,7 +53,7 @@ internal sealed record TenantArguments(string? Name, TenantEdit? Edit, bool Writ
 
         var edit = name is null || action == "show" ? null : ReadEdit(line, action, name);
         var connection = line.ReadConnection();
-        return new TenantArguments(name, edit, IsJson(line["w"] ?? line["write-out"]), line.ReadEndpoints(connection), connection);
+        return new TenantArguments(name, edit, line.WritesJson(), line.ReadEndpoints(connection), connection);
     }
 
     private static string? ReadName(List<string> operands) => operands switch
@@ -96,12 +96,5 @@ internal sealed record TenantArguments(string? Name, TenantEdit? Edit, bool Writ
         None => 0,
         _ when GoDuration.TryParse(text, out var time) && time >= TimeSpan.FromSeconds(1) => (long)Math.Ceiling(time.TotalSeconds),
         _ => throw new FormatException($"--history must be a duration of at least 1s, such as 30m or 48h, or none, not \"{text}\""),
-    };
-
-    private static bool IsJson(string? format) => format switch
-    {
-        null or "simple" or "table" => false,
-        "json" => true,
-        _ => throw new FormatException($"--write-out must be simple, table or json, not \"{format}\""),
     };
 }

@@ -42,6 +42,8 @@ internal static class TenantText
 
     private static string StatusOf(TenantReport tenant) => tenant switch
     {
+        { LockedOut: { } cause } => $"locked out: {cause}",
+        { Full: false, NotIsolated: { } cause } => $"not isolated: {cause}",
         { Full: false } => "ok",
         { HeldBy: { } claimant } => $"full: its history is claimed by {claimant}",
         { UsedUpShare: { } resource } => $"full: it has used its share of the {resource}",

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Grpc.Core;
 using Kv.Gateway.Http;
 
@@ -30,6 +31,23 @@ internal static class CommandHttp
         }
 
         return body.WrittenMemory;
+    }
+
+    /// <summary>Reads a request's JSON.</summary>
+    /// <exception cref="RpcException">It is too large or invalid.</exception>
+    public static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type, long maxBytes)
+    {
+        var body = await ReadBodyAsync(http, maxBytes).ConfigureAwait(false) ?? throw Invalid($"the request exceeds {maxBytes} bytes");
+        try
+        {
+            return JsonSerializer.Deserialize(body.Span, type) ?? throw Invalid("the request is null");
+        }
+        catch (JsonException wrong)
+        {
+            throw Invalid($"the request is not valid at {wrong.Path}");
+        }
+
+        static RpcException Invalid(string text) => new(new Status(StatusCode.InvalidArgument, text));
     }
 
     /// <summary>Responds with an error. The response must not have started.</summary>

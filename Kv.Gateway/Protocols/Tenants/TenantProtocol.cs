@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Grpc.Core;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
@@ -46,19 +45,6 @@ internal sealed class TenantProtocol(ProtocolContext context) : IProtocol
         _ => ErrorMap.Exception(error),
     };
 
-    private static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type)
-    {
-        var body = await CommandHttp.ReadBodyAsync(http, MaxBodyBytes).ConfigureAwait(false) ?? throw Invalid($"the request exceeds {MaxBodyBytes} bytes");
-        try
-        {
-            return JsonSerializer.Deserialize(body.Span, type) ?? throw Invalid("the request is null");
-        }
-        catch (JsonException wrong)
-        {
-            throw Invalid($"the request is not valid at {wrong.Path}");
-        }
-    }
-
     private async Task AnswerAsync(HttpContext http, Func<HttpContext, StoreView, Task<TenantList>> serve)
     {
         try
@@ -91,7 +77,7 @@ internal sealed class TenantProtocol(ProtocolContext context) : IProtocol
 
     private async Task<TenantList> ListAsync(HttpContext http, StoreView view)
     {
-        var query = await ReadAsync(http, TenantWire.Default.TenantQuery).ConfigureAwait(false);
+        var query = await CommandHttp.ReadAsync(http, TenantWire.Default.TenantQuery, MaxBodyBytes).ConfigureAwait(false);
         var tenants = TenantReports.VisibleTo(view.Root, view.User).Where(tenant => query.Name is null || tenant.Name == query.Name).ToList();
         if (query.Name is not null && tenants.Count == 0)
         {
@@ -103,7 +89,7 @@ internal sealed class TenantProtocol(ProtocolContext context) : IProtocol
 
     private async Task<TenantList> EditAsync(HttpContext http, StoreView view)
     {
-        var edit = await ReadAsync(http, TenantWire.Default.TenantEdit).ConfigureAwait(false);
+        var edit = await CommandHttp.ReadAsync(http, TenantWire.Default.TenantEdit, MaxBodyBytes).ConfigureAwait(false);
         AuditScope.Current?.Targets = [("tenant", edit.Name)];
         var edited = await _store.Tenants.Editor.EditAsync(edit, view.User, http.RequestAborted).ConfigureAwait(false);
         var result = edited.Value ?? throw Refusal(edited.Error);

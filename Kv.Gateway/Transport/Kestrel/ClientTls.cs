@@ -1,4 +1,5 @@
 using System.Net.Security;
+using Kv.Actors.Metrics;
 using Kv.Gateway.Config;
 using Kv.Gateway.Logging;
 using Kv.Gateway.Tls;
@@ -30,8 +31,8 @@ internal sealed class ClientTls
     public static ClientTls? Open(KvServerOptions options, ILogger log) =>
         options.ClientListeners.Concat(options.ListenMetricsUrls).Any(static url => url.IsTls) ? new ClientTls(options, log) : null;
 
-    /// <summary>Returns the Unix time at which the certificate expires.</summary>
-    public double FindEnd() => _clients.FindEnd();
+    /// <inheritdoc cref="TlsCertificates.PublishEnds"/>
+    public void PublishEnds(NodeMetrics metrics) => _clients.PublishEnds(metrics, "client");
 
     /// <summary>Creates the handshake for a listener.</summary>
     public TlsHandshake HandshakeFor(ListenerRole role) => new(

@@ -89,11 +89,7 @@ internal sealed class PeerNetwork : IPeerNetwork
     public static PeerNetwork Create(KvSettings settings, KvServerOptions options, RequestDelegate pages, NodeMetrics metrics, ILogger log)
     {
         var network = new PeerNetwork(settings, ListenSockets.Of(options), pages, log, TimeProvider.System);
-        if (network._certificates is { } certificates)
-        {
-            metrics.CertificateEnd.With("peer").From(certificates.FindEnd);
-        }
-
+        network._certificates?.PublishEnds(metrics, "peer");
         return network;
     }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Actors.Metrics;
 using Kv.Actors.Settings;
 using Kv.Gateway.Tls.Chains;
 
@@ -91,12 +92,23 @@ internal sealed class TlsCertificates
 
     private SslStreamCertificateContext ForListeners => _own?.Current ?? throw new InvalidOperationException("A TLS listener needs a certificate.");
 
-    /// <summary>Returns the earliest expiry, in Unix time, of the certificate for incoming connections and its intermediates.</summary>
-    public double FindEnd()
+    /// <summary>Creates the metrics for the expiry of the certificates and the CAs.</summary>
+    public void PublishEnds(NodeMetrics metrics, string use)
     {
-        var own = ForListeners;
-        return own.IntermediateCertificates.Append(own.TargetCertificate)
-            .Min(static certificate => new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds());
+        if (_own is { } own)
+        {
+            metrics.CertificateEnd.With(use).From(() => CertificateEnds.Of(own.Current));
+        }
+
+        if (_client is { } client && client != _own)
+        {
+            metrics.CertificateEnd.With($"{use}-client").From(() => CertificateEnds.Of(client.Current));
+        }
+
+        if (_authorities is { } authorities)
+        {
+            metrics.CertificateEnd.With($"{use}-ca").From(() => CertificateEnds.OfAuthorities(authorities, _own?.Current, _clock.GetUtcNow()));
+        }
     }
 
     /// <summary>Returns an error if this member's own certificate is expired or not yet valid; otherwise null.</summary>

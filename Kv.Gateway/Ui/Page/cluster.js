@@ -6,21 +6,23 @@ import { poll } from './poll.js';
 import { state, stateText, watchState } from './state.js';
 import { table } from './table.js';
 import { ago, bytes, clock, count, figure, known, rate, span, text } from './units.js';
-import { slowMembers } from './verdict.js';
 
 const FIGURES_EVERY = 10_000;
 
-/** The round-trip time from the other members to a member, labelled when it is unusually slow. */
-const roundTrip = {
-  head: 'Round trip, worst in a minute',
-  numeric: true,
-  isLong: true,
-  value: (member) => [member.roundTripMs, slowMembers(state.overview.members).includes(member)],
-  cell(member) {
-    const time = figure(known(member.roundTripMs, span));
-    return slowMembers(state.overview.members).includes(member) ? h('strong.late', 'slow: ', time) : time;
-  },
-};
+/** A column of times, labelled as slow while the member has one of the given findings. */
+function times(head, field, ids) {
+  const isSlow = ({ id, name }) => state.overview.findings.some((finding) => ids.includes(finding.id) && [id, name].includes(finding.member));
+  return {
+    head,
+    numeric: true,
+    isLong: true,
+    value: (member) => [member[field], isSlow(member)],
+    cell(member) {
+      const time = figure(known(member[field], span));
+      return isSlow(member) ? h('strong.late', 'slow: ', time) : time;
+    },
+  };
+}
 
 const memberTable = () => table({
   className: 'stack members',
@@ -28,8 +30,8 @@ const memberTable = () => table({
   columns: [
     { head: 'Member', isHead: true, value: (member) => [member.name, member.id === state.overview.servedBy], cell: (member) => [h('strong', member.name || member.id), member.id === state.overview.servedBy ? h('span.quiet', ' serves this page') : null] },
     { head: 'State', value: (member) => member.state, cell: (member) => h(`span.state.${member.state}`, stateText(member)) },
-    { head: 'Disk sync, p99 in a minute', numeric: true, isLong: true, value: (member) => known(member.syncP99Ms, span) },
-    roundTrip,
+    times('Disk sync, p99 in a minute', 'syncP99Ms', ['disk-slow']),
+    times('Round trip, worst in a minute', 'roundTripMs', ['member-slow', 'link-slow']),
     { head: 'Behind', numeric: true, value: (member) => known(member.lag, (entries) => [count(entries), entries === 1 ? 'entry' : 'entries']) },
     { head: 'Disk free', numeric: true, value: (member) => known(member.diskFreeBytes, bytes) },
     { head: 'Data', numeric: true, value: (member) => known(member.dbBytes, bytes) },
@@ -58,7 +60,7 @@ function banner() {
       put(todo, said.todo ?? '');
       if (said.command !== shownCommand) fill(command, said.command ? commandLine(said.command) : []);
       shownCommand = said.command;
-      list(others, said.others, (one) => one.what, (one) => ({ element: h('li', h('strong', one.what), ' ', one.todo, one.command ? commandLine(one.command) : null) }));
+      list(others, said.others, (one) => JSON.stringify(one), (one) => ({ element: h('li', h('strong', one.what), ' ', one.todo, one.command ? commandLine(one.command) : null) }));
       if (!overview) return;
       list(facts, factsOf(overview), ([name]) => name, ([, , href]) => {
         const fact = href ? h('a', { href }) : h('span');

@@ -46,7 +46,7 @@ public sealed class UiPageTests : IDisposable
     public async Task The_web_ui_works_with_one_member_tls_and_users()
     {
         using var authority = new Certificates();
-        var (cert, key) = authority.Make("member", "127.0.0.1");
+        var (cert, key) = authority.Make("member", DateTimeOffset.UtcNow.AddDays(20), "127.0.0.1");
         await using var server = await KvServer.StartAsync([.. Flags("default", _consulUrl), $"--cert-file={cert}", $"--key-file={key}"]);
         await VisitAsync("one", [server]);
     }
@@ -55,7 +55,7 @@ public sealed class UiPageTests : IDisposable
     public async Task A_client_certificate_logs_the_user_in()
     {
         using var authority = new Certificates();
-        var (cert, key) = authority.Make("member", "127.0.0.1");
+        var (cert, key) = authority.Make("member", DateTimeOffset.UtcNow.AddDays(20), "127.0.0.1");
         await using var server = await KvServer.StartAsync(
             $"--cert-file={cert}", $"--key-file={key}", $"--trusted-ca-file={authority.AuthorityFile}", "--client-cert-auth");
         var (root, alice) = (authority.Make("root"), authority.Make("alice"));

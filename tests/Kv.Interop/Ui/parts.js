@@ -68,39 +68,22 @@ none: {}`);
 
   async 'the worst is said first, with what to do'(visitor) {
     const said = await within(visitor, 'verdict.js', ({ verdict }) => {
-      const member = (name, more) => ({ id: name, name, peerUrls: [], state: 'follower', lag: 0, syncP99Ms: 1, diskFreeBytes: 2 ** 40, stalledMs: 0, ...more });
-      const overview = (more) => ({ now: 0, servedBy: 'a', leader: 'a', members: [member('a', { state: 'leader' }), member('b'), member('c')], alarms: [], quota: { bytes: 100, used: 1 }, backup: null, ...more });
-      const away = { state: 'unreachable', lag: null, syncP99Ms: null, diskFreeBytes: null, stalledMs: null };
+      const members = ['a', 'b', 'c'].map((name) => ({ id: name, name }));
+      const overview = (...severities) => ({ leader: 'a', members, findings: severities.map((severity) => ({ severity, summary: `A ${severity}.`, advice: '' })) });
       return [
-        overview({}),
-        overview({ members: [member('a', { state: 'leader' })] }),
-        overview({ members: [member('a', { state: 'leader', syncP99Ms: 900 }), member('b', away), member('c')] }),
-        overview({ leader: null, members: [member('a'), member('b', away), member('c', away)] }),
-        overview({ leader: 'b', members: [member('a', { lateSeconds: 1 }), member('b', { state: 'leader', lateSeconds: 12, roundTripMs: 58.4 }), member('c')] }),
-        overview({ members: [member('a', { state: 'leader', lateSeconds: 9 }), member('b', { lateSeconds: 20 }), member('c', { lateSeconds: 7 })] }),
-        overview({ quota: { bytes: 100, used: 81 }, backup: { error: 'no space left on device' } }),
-        overview({ continuousBackup: { lagMs: 2000, member: 'b', error: 'the bucket is full' } }),
-        overview({ continuousBackup: { lagMs: 300_000, member: 'a', error: null } }),
-        overview({ continuousBackup: { lagMs: 0, verified: { ageMs: 60_000 } } }),
-        overview({ continuousBackup: { lagMs: 0, verified: { ageMs: 3_600_000 }, disagreement: 'b has another key', notDeleted: 'locked' } }),
-        overview({ continuousBackup: { lagMs: 0, verified: null }, members: [member('a', { state: 'leader', startedAt: -3_600_000 })] }),
-        overview({ alarms: [{ member: 'b', name: 'CORRUPT', advice: 'Remove it.', command: 'etcdctl' }], members: [member('a', { state: 'leader', diskFreeBytes: 10 }), member('b'), member('c')] }),
+        overview(),
+        { ...overview(), members: [members[0]] },
+        overview('notice'),
+        overview('warning', 'notice'),
+        overview('failure', 'warning'),
       ].map((one) => verdict(one)).map(({ level, headline, others }) => [level, headline, ...others.map(({ what }) => what)]);
     });
     assert.deepStrictEqual(said, [
       ['good', 'All is well. a leads 3 members.'],
       ['good', 'All is well. a runs alone.'],
-      ['look', 'b cannot be reached.', 'The disk of a is slow.'],
-      ['bad', 'There is no leader, so writes wait.'],
-      ['look', 'b answers slowly at times: up to 58.4 ms.'],
-      ['good', 'All is well. a leads 3 members.'],
-      ['look', 'The store uses 81 % of its quota.', 'The last backup failed.'],
-      ['look', 'The continuous backup fails on b.'],
-      ['look', 'The continuous backup lacks the writes of the last 5 min.'],
-      ['good', 'All is well. a leads 3 members.'],
-      ['look', 'The continuous backup has no recent verified point.', 'The members disagree about the continuous backup.', 'Expired backups are not deleted.'],
-      ['look', 'The continuous backup has no recent verified point.'],
-      ['bad', 'The data of b differs from the others\', so writes are refused.', 'The disk of a has 10 B left.'],
+      ['good', 'All is well. a leads 3 members.', 'Notice: A notice.'],
+      ['look', 'A warning.', 'Notice: A notice.'],
+      ['bad', 'A failure.', 'A warning.'],
     ]);
   },
 };

@@ -1,8 +1,8 @@
-using Kv.Gateway.Commands.Tenants;
+using Kv.Gateway.Common;
 using Kv.Testing;
 using Xunit;
 
-namespace Kv.Gateway.Tests.Commands.Tenants;
+namespace Kv.Gateway.Tests.Common;
 
 public sealed class ByteSizeTests
 {

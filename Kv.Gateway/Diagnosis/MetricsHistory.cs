@@ -1,13 +1,17 @@
 using Kv.Actors.Metrics;
 using Kv.Gateway.Protos.Kvactorspb;
 
-namespace Kv.Gateway.Ui;
+namespace Kv.Gateway.Diagnosis;
 
 /// <summary>This member's metrics of the last hour: one sample every ten seconds, taken from existing counters. Thread-safe.</summary>
-internal sealed class MetricsHistory(UiSetup setup)
+/// <param name="callsOf">Returns the number of calls of a method so far, by its path.</param>
+internal sealed class MetricsHistory(ProtocolContext context, Func<string, long> callsOf)
 {
     /// <summary>Samples in an hour.</summary>
     public const int Samples = 360;
+
+    /// <summary>Fewer syncs say too little about a disk.</summary>
+    private const int MinSyncs = 5;
 
     /// <summary>Time between two samples.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromHours(1) / Samples;
@@ -20,6 +24,7 @@ internal sealed class MetricsHistory(UiSetup setup)
     private readonly Queue<long[]> _syncs = new();             // bucket counts of the WAL sync histogram at each recent sample
     private long _writes, _reads, _sampled;
     private int _next;
+    private long[]? _medianBaseline;
 
     /// <summary>The p99 sync duration over the last minute, in milliseconds; null when there was no sync.</summary>
     public double? SyncP99Ms
@@ -33,18 +38,32 @@ internal sealed class MetricsHistory(UiSetup setup)
         }
     }
 
+    /// <summary>The median sync duration over the last minute, or for an idle member over the last minute with syncs; null before it.</summary>
+    public double? SyncMedianMs
+    {
+        get
+        {
+            lock (_gate)
+            {
+                var now = Counts();
+                var before = _medianBaseline ?? new long[now.Length];
+                return now.Sum() - before.Sum() >= MinSyncs ? Quantile(Syncs.Bounds, before, now, 0.5) * 1000 : null;
+            }
+        }
+    }
+
     /// <summary>Takes a sample. The first call only records the baseline.</summary>
     public void Take()
     {
-        var now = setup.Clock.GetTimestamp();
-        var writes = Sum(CallSamples.IsWrite) + setup.Samples.OtherWrites.Value;
-        var reads = Sum(CallSamples.IsRead) + setup.Samples.OtherReads.Value;
+        var now = context.Clock.GetTimestamp();
+        var writes = Sum(CallSamples.IsWrite) + (context.Samples?.OtherWrites.Value ?? 0);
+        var reads = Sum(CallSamples.IsRead) + (context.Samples?.OtherReads.Value ?? 0);
         lock (_gate)
         {
             var syncs = Counts();
             if (_syncs.Count > 0)
             {
-                var passed = setup.Clock.GetElapsedTime(_sampled, now);
+                var passed = context.Clock.GetElapsedTime(_sampled, now);
                 for (var missed = (int)Math.Min(Samples, Math.Round(passed / Interval)); missed > 1; missed--)
                 {
                     Add(Sample.Unknown);                       // the process was paused
@@ -53,14 +72,15 @@ internal sealed class MetricsHistory(UiSetup setup)
                 Add(new Sample(
                     (float)((writes - _writes) / passed.TotalSeconds), (float)((reads - _reads) / passed.TotalSeconds),
                     (float)(P99(_syncs.Last(), syncs) ?? double.NaN),
-                    setup.Node().PublishedState.Current.Kv.Stats.SizeBytes));
+                    context.Node().PublishedState.Current.Kv.Stats.SizeBytes));
             }
 
             (_writes, _reads, _sampled) = (writes, reads, now);
             _syncs.Enqueue(syncs);
             if (_syncs.Count > TimeSpan.FromMinutes(1) / Interval)
             {
-                _syncs.Dequeue();
+                var oldest = _syncs.Dequeue();
+                _medianBaseline = syncs.Sum() - oldest.Sum() >= MinSyncs ? oldest : _medianBaseline;
             }
         }
     }
@@ -114,7 +134,7 @@ internal sealed class MetricsHistory(UiSetup setup)
 
     private double? P99(long[] before, long[] after) => Quantile(Syncs.Bounds, before, after, 0.99) * 1000;
 
-    private Histogram Syncs => setup.Node().Metrics.WalFsyncDuration;
+    private Histogram Syncs => context.Node().Metrics.WalFsyncDuration;
 
     private long[] Counts()
     {
@@ -122,7 +142,7 @@ internal sealed class MetricsHistory(UiSetup setup)
         return [.. Enumerable.Range(0, syncs.Bounds.Length + 1).Select(syncs.InBucket)];
     }
 
-    private long Sum(Func<string, bool> isCounted) => _methods.Where(isCounted).Sum(setup.CallsOf);
+    private long Sum(Func<string, bool> isCounted) => _methods.Where(isCounted).Sum(callsOf);
 
     private void Add(Sample sample)
     {

@@ -5,7 +5,7 @@ using Kv.Actors.Watch;
 using Kv.Gateway.Audit;
 using Kv.Gateway.Protos.Kvactorspb;
 
-namespace Kv.Gateway.Ui;
+namespace Kv.Gateway.Diagnosis;
 
 /// <summary>Converts a member's metrics to the messages that it sends to other members.</summary>
 internal static class MetricsMessages

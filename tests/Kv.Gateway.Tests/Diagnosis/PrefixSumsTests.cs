@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
 using Kv.Actors.Model;
-using Kv.Gateway.Ui;
+using Kv.Gateway.Diagnosis;
 using Xunit;
 
-namespace Kv.Gateway.Tests.Ui;
+namespace Kv.Gateway.Tests.Diagnosis;
 
 public sealed class PrefixSumsTests
 {

@@ -1,9 +1,9 @@
 using Kv.Persistence.Threading;
 
-namespace Kv.Gateway.Ui;
+namespace Kv.Gateway.Diagnosis;
 
 /// <summary>Runs scans of many keys on a dedicated low-priority thread, so that they do not delay the store.</summary>
-internal static class UiWork
+internal static class LowPriorityWork
 {
     /// <summary>Runs the work on a new thread.</summary>
     public static Task<T> RunAsync<T>(Func<T> work) => Task.Factory.StartNew(

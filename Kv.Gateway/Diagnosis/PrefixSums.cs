@@ -1,4 +1,4 @@
-namespace Kv.Gateway.Ui;
+namespace Kv.Gateway.Diagnosis;
 
 /// <summary>A folder with the totals of its keys.</summary>
 /// <param name="Prefix">Prefix of its keys; empty for all keys.</param>

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Kv.Gateway.Commands.Tenants;
+namespace Kv.Gateway.Common;
 
 /// <summary>Reads and writes sizes such as <c>1GiB</c>.</summary>
 internal static class ByteSize

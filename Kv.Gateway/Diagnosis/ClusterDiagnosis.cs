@@ -1,0 +1,70 @@
+using Kv.Actors.Node;
+using Kv.Gateway.Diagnosis.Findings;
+
+namespace Kv.Gateway.Diagnosis;
+
+/// <summary>Applies the rules to the members' reports and this member's state. It needs no leader. Thread-safe.</summary>
+internal sealed class ClusterDiagnosis(ProtocolContext context)
+{
+    private readonly KeyScans _scans = new(context.Clock);
+
+    /// <summary>Returns the facts, with the members in the order of their names.</summary>
+    public ClusterFacts FactsOf(MemberReport[] reports)
+    {
+        var node = context.Node();
+        var root = node.PublishedState.Current;
+        var members = reports.Select(report => FactsOf(node, report, reports)).OrderBy(static member => member.Name, StringComparer.Ordinal);
+        return new ClusterFacts([.. members], root.Kv.CurrentRevision)
+        {
+            Alarms = [.. root.Alarms.All],
+            Tenants = node.Tenants.Reports.ListWithoutLoads(root),
+            Store = root.Kv.Stats,
+            IsTakingOver = root.Takeover.IsActive,
+            HasUsers = root.Auth.IsEnabled,
+        };
+    }
+
+    /// <summary>Returns the findings that a user may see. For root, it scans the keys if a finding is about them.</summary>
+    /// <param name="user">Null without a login.</param>
+    public async Task<List<Finding>> FindAsync(ClusterFacts facts, string? user, bool isAdmin)
+    {
+        var root = context.Node().PublishedState.Current;
+        var found = FindingRules.Find(facts);
+        if (!isAdmin)
+        {
+            var tenant = root.Tenants.OfUser(user ?? "")?.Name;
+            found.RemoveAll(finding => (finding.NeedsLogin && user is null) || (finding.Tenant is not null && finding.Tenant != tenant));
+            return found.ConvertAll(static finding => finding with { Detail = null });
+        }
+
+        if (root.Kv.IsPartial || !found.Exists(LimitRules.NamesKeys))
+        {
+            return found;
+        }
+
+        var largest = await _scans.FindAsync(root.Kv).ConfigureAwait(false);
+        return FindingRules.Find(facts with { Largest = largest });
+    }
+
+    private static MemberFacts FactsOf(KvNode node, MemberReport report, MemberReport[] all)
+    {
+        var member = report.Member;
+        var isConnected = member.Id == node.Status.Self || node.Peers.ConnectedSince(member.Id) is not null;
+        var state = member switch
+        {
+            { Name: "" } when !isConnected => MemberFacts.Starting,
+            _ when !isConnected => MemberFacts.Unreachable,
+            _ when member.Id.Value == node.Status.Raft.Leader => "leader",
+            { IsLearner: true } => "learner",
+            _ => "follower",
+        };
+        var hasOwnName = member.Name.Length > 0 && all.Count(other => other.Member.Name == member.Name) == 1;
+
+        // A cached report may predate the loss of the member.
+        return new MemberFacts(member.Id, hasOwnName ? member.Name : $"{member.Id}", state, isConnected ? report.Figures : null)
+        {
+            IsLearner = member.IsLearner,
+            IsIncapable = isConnected && report.IsIncapable,
+        };
+    }
+}

@@ -1,0 +1,75 @@
+using Kv.Actors.Membership;
+using Kv.Actors.Protos.Etcdserverpb;
+
+namespace Kv.Gateway.Diagnosis.Findings;
+
+/// <summary>Explains alarms and lost values.</summary>
+internal static class AlarmRules
+{
+    public static IEnumerable<Finding> Find(ClusterFacts cluster)
+    {
+        var withLosses = cluster.Members.Where(static member => member.Health.LostValuesEnd > 0);
+        return cluster.Alarms.Select(alarm => Explain(cluster, alarm)).Concat(withLosses.Select(LostValues));
+    }
+
+    public static Finding Explain(ClusterFacts cluster, AlarmMember alarm) =>
+        alarm.Alarm == AlarmType.Nospace ? NoSpace(cluster, CauseOf(cluster, alarm)) : Corrupt(cluster.Find(alarm.MemberID), alarm);
+
+    /// <summary>Returns the limit behind a NOSPACE alarm. Release 0.3.0 raises the alarm for memory under a member's id, like that for the quota.</summary>
+    public static LimitKind CauseOf(ClusterFacts cluster, AlarmMember alarm)
+    {
+        var hasOldMember = cluster.Members.Any(static member => member.Figures?.Health is null);
+        var isMemoryLikely = ShareOf(LimitKind.Quota) < LimitRules.NearlyFull && ShareOf(LimitKind.KeyMemory) is null or > 0.5;
+        return alarm.MemberID == AlarmSet.MemoryId.Value || (hasOldMember && isMemoryLikely) ? LimitKind.KeyMemory : LimitKind.Quota;
+
+        double? ShareOf(LimitKind kind) => cluster.FullestLimits.FirstOrDefault(pair => pair.Limit.Name == kind.Name).Limit?.Share();
+    }
+
+    private static Finding NoSpace(ClusterFacts cluster, LimitKind kind)
+    {
+        var (member, limit) = cluster.FullestLimits.FirstOrDefault(pair => pair.Limit.Name == kind.Name);
+        var use = limit is null ? "" : $"{kind.Describe(member, limit)} ";
+        var summary = kind == LimitKind.Quota ? "The store is full, so writes are refused." : "The keys have filled their memory, so writes are refused.";
+        return new Finding($"{kind.Name}-alarm", Severity.Failure, summary, $"{use}{LimitRules.CompactAdvice(cluster)}{kind.Advice} Then clear the alarm.")
+        {
+            Value = limit?.Share(),
+            Detail = LimitRules.LargestUserOf(cluster, kind, limit),
+
+            // A repeated compaction fails, which must not prevent the next command.
+            Command = $"{cluster.CompactCommand}; etcdctl alarm disarm",
+        };
+    }
+
+    private static Finding Corrupt(MemberFacts? member, AlarmMember alarm)
+    {
+        var finding = new Finding(
+            "corrupt-alarm", Severity.Failure, "The members' data differs and no majority agrees, so writes are refused.",
+            "Save each member's data with --save-snapshot. Then replace the members whose data you do not want, and clear the alarm.");
+        return member switch
+        {
+            not null => finding with
+            {
+                Member = member.Name,
+                Summary = $"The data of {member.Name} differs from the others', so writes are refused.",
+                Advice = "Unless --manage-members repairs it, remove the member, clear the alarm, and add the member again with an empty data directory.",
+                Command = $"etcdctl member remove {member.Id} && etcdctl alarm disarm",
+            },
+            _ when alarm.MemberID != 0 => finding with
+            {
+                Summary = "A removed member still has the CORRUPT alarm, so writes are refused.",
+                Advice = "Clear the alarm.",
+                Command = "etcdctl alarm disarm",
+            },
+            _ => finding,
+        };
+    }
+
+    private static Finding LostValues(MemberFacts member) => new(
+        "value-lost", Severity.Failure, $"{member.Name} has lost values of old revisions, so snapshots and backups fail.",
+        "Compact them away. Then take a backup, and check the disk.")
+    {
+        Member = member.Name,
+        Value = member.Health.LostValuesEnd,
+        Command = ClusterFacts.CompactionTo(member.Health.LostValuesEnd),
+    };
+}

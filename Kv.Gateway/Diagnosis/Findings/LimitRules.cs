@@ -1,0 +1,136 @@
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Gateway.Protos.Kvactorspb;
+
+namespace Kv.Gateway.Diagnosis.Findings;
+
+/// <summary>Finds limits that are nearly used up, and history that will use them up.</summary>
+internal static class LimitRules
+{
+    public const double NearlyFull = 0.8;
+
+    /// <summary>A limit keeps up to a quarter for small clients, so it can refuse a large one below <see cref="NearlyFull"/>.</summary>
+    public const double MayRefuse = 0.7;
+
+    private const string NeverCompacted = "never-compacted";
+    private const string Losers = "even if a watcher, a tenant or an undo needs them";
+    private const long NotableVersions = 10_000;
+    private const long AmpleDiskBytes = 2L << 30;
+
+    public static IEnumerable<Finding> Find(ClusterFacts cluster)
+    {
+        var alarmed = cluster.Alarms.Where(static alarm => alarm.Alarm == AlarmType.Nospace).Select(alarm => AlarmRules.CauseOf(cluster, alarm)).ToList();
+        foreach (var (member, limit) in cluster.FullestLimits.Where(static pair => IsShort(pair.Limit)))
+        {
+            if (LimitKind.Of(limit.Name) is { IsOfStore: true } kind && !alarmed.Contains(kind))
+            {
+                yield return OfStore(cluster, member, limit);
+            }
+        }
+
+        foreach (var member in cluster.Members)
+        {
+            foreach (var limit in member.Health.Limits.Where(static limit => IsShort(limit) && !LimitKind.Of(limit.Name).IsOfStore))
+            {
+                yield return Explain(cluster, member, limit);
+            }
+
+            // Release 0.3.0 does not report the disk's size.
+            if (member.Figures is { Health: null, HasDiskFreeBytes: true, DiskFreeBytes: < AmpleDiskBytes and var free })
+            {
+                yield return member.Warn("data-disk-limit", null, $"The disk of {member.Name} has {ByteSize.Format(free)} left.", LimitKind.FreeSpace);
+            }
+        }
+
+        if (FindHistory(cluster) is { } history)
+        {
+            yield return history;
+        }
+    }
+
+    /// <summary>Whether <see cref="ClusterFacts.Largest"/> would add to a finding.</summary>
+    public static bool NamesKeys(Finding finding) =>
+        finding.Id == NeverCompacted || LimitKind.All.Any(kind => kind.IsOfStore && finding.Id.StartsWith($"{kind.Name}-", StringComparison.Ordinal));
+
+    /// <summary>Returns the beginning of an advice; empty without history.</summary>
+    public static string CompactAdvice(ClusterFacts cluster) => cluster.OldVersions == 0
+        ? ""
+        : $"Compact first: that keeps all keys, and discards {Words.Count(cluster.OldVersions)} old versions {Losers}. If it is not enough: ";
+
+    public static string TimeLeft(double seconds) => seconds > 0 ? $"At the present rate, it is full in {Words.Time(seconds)}. " : "";
+
+    public static string? LargestUserOf(ClusterFacts cluster, LimitKind kind, LimitFigures? limit)
+    {
+        var keys = kind switch
+        {
+            _ when kind == LimitKind.Quota => Words.Labelled("Largest, with history", cluster.Largest?.Bytes),
+            _ when kind == LimitKind.KeyMemory => Words.Labelled("Largest, with history", cluster.Largest?.Memory),
+            _ when kind == LimitKind.Events => Words.Labelled("Largest, with history", cluster.Largest?.EventBytes),
+            _ when kind == LimitKind.Leases && limit is not { Holder.Length: > 0 } => Words.Labelled("Keys with leases", cluster.Largest?.Leased),
+            _ => null,
+        };
+        return keys ?? Words.Labelled("Largest user", limit?.Holder);
+    }
+
+    /// <summary>The shared memory has no holder while the store takes most of it. The memory for keys is then the limit that matters.</summary>
+    private static bool IsShort(LimitFigures limit) =>
+        limit is not { Name: "memory", Holder: "" } && limit.Share() > (limit.IsRefusing ? MayRefuse : NearlyFull);
+
+    private static Finding OfStore(ClusterFacts cluster, MemberFacts member, LimitFigures limit)
+    {
+        var kind = LimitKind.Of(limit.Name);
+        var finding = Explain(cluster, member, limit) with { Member = null };
+
+        // A few old versions can fill a quota, but not the memory.
+        var hasHistory = cluster.OldVersions > cluster.Store.Keys / 20 || (kind != LimitKind.KeyMemory && cluster.OldVersions >= 100);
+        return kind == LimitKind.Leases || !hasHistory
+            ? finding
+            : finding with { Advice = TimeLeft(limit.SecondsLeft) + CompactAdvice(cluster) + kind.Advice, Command = cluster.CompactCommand };
+    }
+
+    private static Finding Explain(ClusterFacts cluster, MemberFacts member, LimitFigures limit)
+    {
+        var kind = LimitKind.Of(limit.Name);
+        var severity = limit switch
+        {
+            { IsRefusing: true } => Severity.Failure,
+            _ when kind.IsDisk && IsAmple(member, limit) => Severity.Notice,
+            _ => Severity.Warning,
+        };
+        var outlook = limit.IsRefusing ? "It has refused clients in the last minute. " : TimeLeft(limit.SecondsLeft);
+        return new Finding($"{kind.Name}-limit", severity, kind.Describe(member, limit), outlook + kind.Advice)
+        {
+            Member = member.Name,
+            Value = limit.Share(),
+            Detail = kind.IsDisk ? $"The store has {ByteSize.Format(cluster.Store.SizeBytes)}, in {limit.Holder}." : LargestUserOf(cluster, kind, limit),
+        };
+    }
+
+    /// <summary>A large disk that is full of other files, as on a laptop, can still have room for two more copies of the store.</summary>
+    private static bool IsAmple(MemberFacts member, LimitFigures disk) =>
+        disk.Size - disk.Used > AmpleDiskBytes + (2 * member.Figures?.DbBytes) && disk.SecondsLeft is 0 or > TimeSpan.SecondsPerHour;
+
+    private static Finding? FindHistory(ClusterFacts cluster)
+    {
+        var isCompacted = cluster.Members.Any(static member => member.Health.IsCompacted) || cluster.Tenants.Any(static tenant => tenant.HistorySeconds > 0);
+        var ofStore = cluster.FullestLimits.Where(static pair => LimitKind.Of(pair.Limit.Name) is { IsOfStore: true, IsBytes: true });
+        var isHalfFull = ofStore.Any(static pair => pair.Limit.Share() > 0.5);
+        if (isCompacted || cluster.OldVersions <= cluster.Store.Keys || (cluster.OldVersions < NotableVersions && !isHalfFull))
+        {
+            return null;
+        }
+
+        const string Advice = "Unless a client compacts, as Kubernetes does, set --auto-compaction-retention=1h on all members.";
+        var summary = $"The history is not compacted. Keys: {Words.Count(cluster.Store.Keys)}; old versions: {Words.Count(cluster.OldVersions)}.";
+        var notice = new Finding(NeverCompacted, Severity.Notice, summary, Advice)
+        {
+            Value = cluster.OldVersions,
+            Detail = Words.Labelled("Most old versions", cluster.Largest?.OldVersions),
+        };
+        return !isHalfFull ? notice : notice with
+        {
+            Severity = Severity.Warning,
+            Advice = $"{Advice} The command discards the old versions now, {Losers}.",
+            Command = cluster.CompactCommand,
+        };
+    }
+}

@@ -1,0 +1,28 @@
+using Kv.Actors.Model;
+using Kv.Gateway.Protos.Kvactorspb;
+
+namespace Kv.Gateway.Diagnosis.Findings;
+
+/// <summary>A member, as the member that collects the reports sees it.</summary>
+/// <param name="Name">Its id if it has no name of its own.</param>
+/// <param name="State"><c>leader</c>, <c>follower</c>, <c>learner</c>, <see cref="Unreachable"/> or <see cref="Starting"/>.</param>
+/// <param name="Figures">Null without a report.</param>
+internal sealed record MemberFacts(NodeId Id, string Name, string State, MemberFigures? Figures)
+{
+    public const string Unreachable = "unreachable", Starting = "starting";
+
+    public bool IsLearner { get; init; }
+
+    /// <inheritdoc cref="MemberReport.IsIncapable"/>
+    public bool IsIncapable { get; init; }
+
+    public bool HasAnswered => Figures is not null || IsIncapable;
+
+    /// <summary>Stands in without a report, and for releases up to 0.3.0.</summary>
+    public HealthFigures Fallback { get; init; } = new();
+
+    public HealthFigures Health => Figures?.Health ?? Fallback;
+
+    /// <summary>Creates a warning about this member.</summary>
+    public Finding Warn(string id, double? value, string summary, string advice) => new(id, Severity.Warning, summary, advice) { Member = Name, Value = value };
+}

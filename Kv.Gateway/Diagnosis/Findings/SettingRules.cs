@@ -1,0 +1,41 @@
+namespace Kv.Gateway.Diagnosis.Findings;
+
+/// <summary>Finds members whose settings or releases differ.</summary>
+internal static class SettingRules
+{
+    public static IEnumerable<Finding> Find(ClusterFacts cluster) =>
+        cluster.Members.SelectMany(member => new[] { OtherSettings(cluster, member), OlderRelease(cluster, member) }).OfType<Finding>();
+
+    private static Finding? OtherSettings(ClusterFacts cluster, MemberFacts member)
+    {
+        var differences = new List<string>();
+        foreach (var (name, value) in member.Health.Settings)
+        {
+            var values = cluster.Members.Select(one => one.Health.Settings.GetValueOrDefault(name)).OfType<string>();
+            var usual = values.CountBy(static text => text).MaxBy(static counted => counted.Value).Key;
+            if (value != usual)
+            {
+                differences.Add($"{name}={usual} ({member.Name}: {value})");
+            }
+        }
+
+        var finding = member.Warn(
+            "settings-differ", differences.Count, $"{member.Name} has other settings than other members.",
+            "Decide which values are right, and restart the members that differ with them, one at a time.");
+        return differences.Count == 0 ? null : finding with { Detail = $"Others have {Words.List(differences)}." };
+    }
+
+    /// <summary>Releases that differ only in their third number behave alike.</summary>
+    private static Finding? OlderRelease(ClusterFacts cluster, MemberFacts member)
+    {
+        var isUnchecked = member is { HasAnswered: true, Figures: null or { Health: null } };
+        var isOlder = ReleaseOf(member) is { } own && own < cluster.Members.Max(ReleaseOf);
+        var summary = isUnchecked
+            ? $"The limits, settings and certificates of {member.Name} are not checked: it or the endpoint runs release 0.3.0 or older."
+            : $"{member.Name} runs an older release than other members.";
+        return isUnchecked || isOlder ? member.Warn("release-older", null, summary, "Update the members, one at a time.") : null;
+    }
+
+    private static Version? ReleaseOf(MemberFacts member) =>
+        Version.TryParse(member.Figures?.Version.Split('-', '+')[0], out var version) ? new Version(version.Major, version.Minor) : null;
+}

@@ -1,0 +1,76 @@
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Gateway.Diagnosis.Findings;
+
+namespace Kv.Gateway.Diagnosis;
+
+/// <summary>Weighs all current keys and a sample of the history. It reads no value.</summary>
+internal sealed class KeyScan
+{
+    private const int MaxSamples = 10_000;
+
+    /// <summary>The approximate memory of a key without its name, and of an old version.</summary>
+    private const int KeyBytes = 124, VersionBytes = 28;
+
+    private readonly KeyShares _bytes = new(), _events = new(), _memory = new(), _versions = new(), _leased = new();
+
+    private KeyScan()
+    {
+    }
+
+    public static LargestKeys Run(MvccRoot store)
+    {
+        var scan = new KeyScan();
+        var history = SampleHistory(store);
+        store.Find(KeyRange.All, current =>
+        {
+            while (history.TryPeek(out var deleted) && deleted.Key.AsSpan().SequenceCompareTo(current.Key) < 0)
+            {
+                scan.Add(history.Dequeue(), current: null);
+            }
+
+            var hasPast = history.TryPeek(out var next) && next.Key.AsSpan().SequenceEqual(current.Key);
+            scan.Add(hasPast ? history.Dequeue() : new Past(current.Key, 0, 0), current);
+            return false;
+        });
+        foreach (var deleted in history)
+        {
+            scan.Add(deleted, current: null);
+        }
+
+        return new LargestKeys(scan._bytes.Describe(), scan._events.Describe(), scan._memory.Describe(), scan._versions.Describe(), scan._leased.Describe());
+    }
+
+    /// <summary>Estimates the old versions of each key, in key order. The offsets are random, because clients write their keys in cycles.</summary>
+    private static Queue<Past> SampleHistory(MvccRoot store)
+    {
+        var history = store.History;
+        var step = 1 + (history.Count / MaxSamples);
+        var random = new Prng(1);
+        var keys = new SortedDictionary<byte[], Past>(KeyComparer.Instance);
+        for (var from = 0; from + step <= history.Count; from += step)
+        {
+            var version = history[from + random.NextInt(step)];
+            if (store.Get(version.Key)?.Revision != version.Revision)
+            {
+                var known = keys.GetValueOrDefault(version.Key);
+                keys[version.Key] = new Past(version.Key, known.Versions + step, known.Bytes + (step * SizeOf(version)));
+            }
+        }
+
+        return new Queue<Past>(keys.Values);
+    }
+
+    private static long SizeOf(KeyVersion? version) => version is null ? 0 : version.Key.Length + version.ValueLength;
+
+    private void Add(Past past, KeyVersion? current)
+    {
+        var quota = PersistenceKeys.AccountOf(past.Key) == SpaceAccount.Store ? _bytes : _events;
+        quota.Add(past.Key, past.Bytes + SizeOf(current));
+        _memory.Add(past.Key, KeyBytes + past.Key.Length + (past.Versions * VersionBytes));
+        _versions.Add(past.Key, past.Versions);
+        _leased.Add(past.Key, current is null || current.Lease == LeaseId.None ? 0 : 1);
+    }
+
+    private readonly record struct Past(byte[] Key, long Versions, long Bytes);
+}

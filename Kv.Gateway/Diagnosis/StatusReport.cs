@@ -1,0 +1,64 @@
+using System.Text.Json.Serialization;
+using Kv.Actors.Model;
+using Kv.Gateway.Diagnosis.Findings;
+
+namespace Kv.Gateway.Diagnosis;
+
+/// <summary>The output of <c>kvactors status -w json</c>, so its names must not change.</summary>
+/// <param name="Complete">False if findings or their details may be hidden from the user.</param>
+internal sealed record StatusReport(
+    string Cluster,
+    string ServedBy,
+    long Revision,
+    bool Complete,
+    IReadOnlyList<StatusReport.MemberRow> Members,
+    IReadOnlyList<StatusReport.LimitRow> Limits,
+    IReadOnlyList<Finding> Findings)
+{
+    /// <summary>The worst severity above a notice, or <c>ok</c>.</summary>
+    public string Health => HealthOf(Findings);
+
+    public static StatusReport Of(string cluster, NodeId self, ClusterFacts facts, IReadOnlyList<Finding> findings, bool isComplete)
+    {
+        var members = facts.Members.Select(member => RowOf(facts, member, findings));
+        var limits = facts.FullestLimits.Select(static pair => new LimitRow(pair.Limit.Name, pair.Member.Name, pair.Limit.Used, pair.Limit.Size));
+        return new StatusReport(cluster, facts.Find(self.Value)?.Name ?? $"{self}", facts.Revision, isComplete, [.. members], [.. limits], findings);
+    }
+
+    private static string HealthOf(IEnumerable<Finding> findings) =>
+        findings.MaxBy(static finding => finding.Severity) is { Severity: > Severity.Notice } worst ? worst.SeverityName : "ok";
+
+    private static MemberRow RowOf(ClusterFacts facts, MemberFacts member, IReadOnlyList<Finding> findings)
+    {
+        var figures = member.Figures;
+        var health = member.HasAnswered ? HealthOf(findings.Where(finding => finding.Member == member.Name)) : "unknown";
+        return new MemberRow($"{member.Id}", member.Name, member.State, health)
+        {
+            Version = figures?.Version,
+            Lag = facts.LagOf(member),
+            SyncP99Seconds = figures is { HasSyncP99Ms: true } ? figures.SyncP99Ms / 1000 : null,
+            ResidentBytes = figures?.ResidentBytes,
+            UptimeSeconds = figures?.UptimeMs / 1000,
+            Bundle = figures is { Bundle.IsEmpty: false } ? MemberBundle.Unpack(figures.Bundle) : null,
+        };
+    }
+
+    internal sealed record MemberRow(string Id, string Name, string State, string Health)
+    {
+        public string? Version { get; init; }
+
+        public long? Lag { get; init; }
+
+        public double? SyncP99Seconds { get; init; }
+
+        public long? ResidentBytes { get; init; }
+
+        public long? UptimeSeconds { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public MemberBundle? Bundle { get; init; }
+    }
+
+    /// <summary>A limit, on the member that has used the largest share of it.</summary>
+    internal sealed record LimitRow(string Name, string Member, long Used, long Size);
+}

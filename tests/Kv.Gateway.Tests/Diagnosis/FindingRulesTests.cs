@@ -1,0 +1,173 @@
+using System.Text.RegularExpressions;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Tenants;
+using Kv.Gateway.Diagnosis.Findings;
+using Kv.Gateway.Protos.Kvactorspb;
+using Xunit;
+
+namespace Kv.Gateway.Tests.Diagnosis;
+
+public sealed partial class FindingRulesTests
+{
+    private static readonly TenantReport _tenant = new("shop", ["shop/"], [], ["anna"], 100, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, null, Full: false, HeldBy: null);
+
+    /// <summary>A cluster for each alert and for the other problems, with the ids of its findings in their order.</summary>
+    private static readonly Dictionary<string, (string Ids, ClusterFacts Cluster)> _cases = new()
+    {
+        ["KvMemberDown"] = ("member-down no-spare-voter", Of(Leader(), Lost(2), Follower(3))),
+        ["KvNoLeader"] = ("no-leader member-down member-down", Of(Follower(1), Lost(2), Lost(3))),
+        ["KvPeerLost"] = ("peer-lost", With(new() { LostPeers = { 3 } })),
+        ["KvLeaderChanges"] = ("leader-changes", WithMetricOf("KvLeaderChanges", 4)),
+        ["KvDiskSlow"] = ("disk-slow", Reporting(new() { SyncP99Ms = 900 })),
+        ["KvDiskNearlyFull"] = ("data-disk-limit", Using("data-disk", 91)),
+        ["KvSegmentDamaged"] = ("segment-damaged", WithMetricOf("KvSegmentDamaged")),
+        ["KvValueLost"] = ("value-lost", With(new() { LostValuesEnd = 7 })),
+        ["KvNearlyFull"] = ("quota-limit", Using("quota", 81)),
+        ["KvTenantNearlyFull"] = ("tenant-quota-limit", WithTenant(_tenant with { Bytes = 81 })),
+        ["KvTenantFullByOtherClaims"] = ("tenant-quota-limit", WithTenant(_tenant with { Bytes = 100, HeldBy = "tenant b" })),
+        ["KvEventsNearlyFull"] = ("event-quota-limit", Using("event-quota", 81)),
+        ["KvKeyMemoryNearlyFull"] = ("key-memory-limit", Using("key-memory", 81)),
+        ["KvAlarm"] = ("quota-alarm", Alarmed(Using("quota", 100), AlarmType.Nospace)),
+        ["KvMembersDiffer"] = ("corrupt-alarm data-differed", Alarmed(WithMetricOf("KvMembersDiffer"), AlarmType.Corrupt)),
+        ["KvClusterSplit"] = ("cluster-split", WithMetricOf("KvClusterSplit")),
+        ["KvMemberReplaced"] = ("member-replaced", WithMetricOf("KvMemberReplaced")),
+        ["KvCertificateEnds"] = ("peer-ca-certificate", With(new() { Certificates = { new CertificateFigures { Use = "peer-ca", SecondsLeft = 1e6 } } })),
+        ["KvFilesNearlyUsedUp"] = ("files-limit", Using("files", 81)),
+        ["KvBackupOld"] = ("backup-old", Reporting(new() { UptimeMs = 3_600_000, Health = new() { IsBackupOld = true } })),
+        ["KvBackupsOfOtherHistory"] = ("backup-other-history", WithMetricOf("KvBackupsOfOtherHistory")),
+        ["KvContinuousBackupBehind"] = ("continuous-backup-behind", Uploading(new() { LagMs = 181_000 })),
+        ["KvContinuousBackupFailing"] = ("continuous-backup-failing", Uploading(new() { Error = "the bucket is full" })),
+        ["KvContinuousBackupUnverified"] = ("continuous-backup-unverified", Uploading(new() { Verified = new() { AgeMs = 1_801_000 } })),
+        ["KvContinuousBackupMembersDisagree"] = ("continuous-backup-differs", Uploading(new() { Disagreements = { "m3 has another key" } })),
+        ["KvContinuousBackupDamaged"] = ("continuous-backup-damaged", WithMetricOf("KvContinuousBackupDamaged")),
+        ["KvBackupRetentionFailing"] = ("backup-retention-failing", Uploading(new() { NotDeleted = "locked" })),
+        ["KvContinuousBackupGap"] = ("continuous-backup-gap", WithMetricOf("KvContinuousBackupGap")),
+        ["KvContinuousBackupOfOtherHistory"] = ("continuous-backup-other-history", WithMetricOf("KvContinuousBackupOfOtherHistory")),
+        ["KvAuditLost"] = ("audit-lost", WithMetricOf("KvAuditLost")),
+
+        ["healthy"] = ("", Using("quota", 80)),
+        ["alone"] = ("", Of(Leader())),
+        ["a rolling restart"] = ("", WithMetricOf("KvLeaderChanges", 3)),
+        ["two voters"] = ("no-spare-voter", Of(Leader(), Follower(2))),
+        ["one of five is down"] = ("member-down", Of(Leader(), Lost(2), Follower(3), Follower(4), Follower(5))),
+        ["a learner has not started"] = ("member-not-started", Of(Leader(), Lost(2) with { IsLearner = true, State = MemberFacts.Starting })),
+        ["the leader hangs"] = ("member-down no-spare-voter", Of(Leader() with { Figures = null }, Follower(2), Follower(3))),
+        ["0.3.0"] = ("release-older", Of(Leader(), Follower(2) with { Figures = new() }, Follower(3))),
+        ["0.3.0 without its web UI"] = ("release-older", Of(Leader(), Follower(2) with { Figures = null, IsIncapable = true }, Follower(3))),
+        ["0.3.0's alarm for memory"] = ("key-memory-alarm release-older", Alarmed(Of(Released(quotaPercent: 3)), AlarmType.Nospace)),
+        ["0.3.0's alarm for the quota"] = ("quota-alarm release-older", Alarmed(Of(Released(quotaPercent: 99)), AlarmType.Nospace)),
+        ["a takeover"] = ("takeover", Uploading(new() { Error = "it begins later" }) with { IsTakingOver = true }),
+        ["refused requests"] = ("overload", With(new() { Metrics = { ["kvactors_limit_refusals_total"] = 1 } })),
+        ["the store's reserve"] = ("", Using("memory", 85)),
+        ["an older release"] = ("release-older", Reporting(new() { Version = "0.9.0" })),
+        ["another patch"] = ("", Reporting(new() { Version = "0.10.1-rc.1" })),
+        ["other settings"] = ("settings-differ", With(new() { Settings = { ["--max-txn-ops"] = "9" } })),
+        ["a leak below 80 %"] = ("watchers-limit", Using("watchers", 75, isRefusing: true)),
+        ["a stalled disk"] = ("disk-slow", Reporting(new() { StalledMs = 1500 })),
+        ["syncs of 200 ms"] = ("disk-slow", With(new() { SyncMedianMs = 200 })),
+        ["a slow link"] = ("link-slow", With(new() { ElectionTimeoutMs = 1000, RoundTripMs = { [1] = 150 } })),
+        ["a distant member"] = ("", With(new() { ElectionTimeoutMs = 5000, RoundTripMs = { [1] = 150 } })),
+        ["one is late"] = ("member-slow", Late(1, 12, 0)),
+        ["all are late"] = ("", Late(9, 20, 7)),
+        ["two are behind"] = ("member-behind member-behind", Reporting(new() { CommitIndex = 9000, AppliedIndex = 9000 })),
+        ["old versions"] = ("never-compacted", With(new()) with { Store = new MvccStats(10, 20_000, 0) }),
+        ["a retention"] = ("", With(new() { IsCompacted = true }) with { Store = new MvccStats(10, 20_000, 0) }),
+        ["a failed backup"] = ("backup-failing", Reporting(new() { Backup = new() { Error = "no space" } })),
+        ["a verified backup"] = ("", Uploading(new() { Verified = new() { AgeMs = 60_000 } })),
+        ["never verified"] = ("continuous-backup-unverified", Reporting(new() { UptimeMs = 3_600_000, ContinuousBackup = new() })),
+        ["no backup"] = ("no-backup", Of(Leader() with { Figures = new() { Health = new() } })),
+        ["TLS alone"] = ("port-open", With(new() { Ports = { new PortFigures { HasTls = true } } })),
+        ["TLS and users"] = ("", With(new() { Ports = { new PortFigures { HasTls = true } } }) with { HasUsers = true }),
+        ["a tenant's shares"] = (
+            "tenant-key-memory-limit tenant-leases-limit",
+            WithTenant(_tenant with { KeyMemoryBytes = 9, KeyMemoryShareBytes = 9, Leases = 9, LeaseShare = 10 })),
+        ["a locked tenant"] = ("tenant-locked-out", WithTenant(_tenant with { LockedOut = "cause" })),
+        ["an open tenant"] = ("tenant-not-isolated", WithTenant(_tenant with { NotIsolated = "cause" })),
+    };
+
+    public static TheoryData<string> Cases => [.. _cases.Keys];
+
+    [GeneratedRegex(@"alert: (?<name>\w+).*?(?<metric>(kvactors|etcd)_\w+)", RegexOptions.Singleline)]
+    private static partial Regex Alert { get; }
+
+    private static MatchCollection Alerts => Alert.Matches(File.ReadAllText(Path.Combine(Repository.Root, "build", "monitoring", "alerts.yaml")));
+
+    [Theory]
+    [MemberData(nameof(Cases))]
+    public void A_problem_has_its_findings_which_the_manual_lists(string name)
+    {
+        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "operating", "status.md"));
+
+        var ids = FindingRules.Find(_cases[name].Cluster).ConvertAll(static finding => finding.Id);
+
+        Assert.Equal(_cases[name].Ids, string.Join(' ', ids));
+        Assert.All(ids, id => Assert.Contains($"`{id}`", manual, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Every_alert_has_a_finding()
+    {
+        var covered = _cases.Where(static one => one.Key.StartsWith("Kv", StringComparison.Ordinal) && one.Value.Ids.Length > 0);
+
+        Assert.Equal(Alerts.Select(static alert => alert.Groups["name"].Value).Order(), covered.Select(static one => one.Key).Order());
+    }
+
+    [Theory]
+    [InlineData(100, 0, "notice")]
+    [InlineData(100, 600, "warning")]
+    [InlineData(1, 0, "warning")]
+    public void A_large_disk_is_a_warning_only_if_the_store_needs_the_rest(long freeGiB, int secondsLeft, string severity)
+    {
+        var disk = new LimitFigures { Name = "data-disk", Size = 1000L << 30, Used = (1000 - freeGiB) << 30, SecondsLeft = secondsLeft };
+
+        var finding = Assert.Single(FindingRules.Find(With(new() { Limits = { disk } })));
+
+        Assert.Equal(severity, finding.SeverityName);
+        Assert.Equal(secondsLeft > 0, finding.Advice.Contains("full in 10 min", StringComparison.Ordinal));
+    }
+
+    private static MemberFacts Follower(ulong id)
+    {
+        var health = new HealthFigures { HasBackup = true, Settings = { ["--max-txn-ops"] = "128" } };
+        return new MemberFacts(new NodeId(id), $"m{id}", "follower", new MemberFigures { Version = "0.10.0+abc", Health = health });
+    }
+
+    private static MemberFacts Leader() => Follower(1) with { State = "leader" };
+
+    private static MemberFacts Released(int quotaPercent) =>
+        Leader() with { Figures = new(), Fallback = new() { Limits = { new LimitFigures { Name = "quota", Used = quotaPercent, Size = 100 } } } };
+
+    private static MemberFacts Lost(ulong id) => Follower(id) with { State = MemberFacts.Unreachable, Figures = null };
+
+    private static ClusterFacts Of(params MemberFacts[] members) => new(members, Revision: 9);
+
+    /// <summary>Three members, of which the second has further figures.</summary>
+    private static ClusterFacts Reporting(MemberFigures figures)
+    {
+        var second = Follower(2);
+        second.Figures!.MergeFrom(figures);
+        return Of(Leader(), second, Follower(3));
+    }
+
+    private static ClusterFacts With(HealthFigures health) => Reporting(new() { Health = health });
+
+    private static ClusterFacts Uploading(ContinuousBackupFigures backup) => Reporting(new() { ContinuousBackup = backup });
+
+    private static ClusterFacts Using(string limit, int percent, bool isRefusing = false) =>
+        With(new() { Limits = { new LimitFigures { Name = limit, Used = percent, Size = 100, IsRefusing = isRefusing } } });
+
+    private static ClusterFacts WithMetricOf(string alert, int value = 1)
+    {
+        var metric = Alerts.Single(one => one.Groups["name"].Value == alert).Groups["metric"].Value;
+        return With(new() { Metrics = { [metric] = value } });
+    }
+
+    private static ClusterFacts WithTenant(TenantReport tenant) => With(new()) with { Tenants = [tenant] };
+
+    private static ClusterFacts Alarmed(ClusterFacts cluster, AlarmType type) => cluster with { Alarms = [new AlarmMember { MemberID = 2, Alarm = type }] };
+
+    private static ClusterFacts Late(params int[] seconds) =>
+        Reporting(new() { Answers = { seconds.Select(static (late, i) => new AnswerFigures { Member = (ulong)i + 1, LateSeconds = late }) } });
+}
