@@ -124,7 +124,7 @@ public sealed class RecoveryTests
         await cluster.StopAllAsync();
         cluster.LoseData("a");
         Assert.Contains(
-            $"but there is a newer backup: {directory}/kvactors-",
+            $"but there is a newer backup: {Path.GetFullPath(directory)}/kvactors-",
             await cluster.RefusalAsync("a", ["a"], $"{backups}\n{ClusterPast.RestoreFrom(old)}"), StringComparison.Ordinal);
 
         Directory.Move(directory, unmounted);
