@@ -14,12 +14,15 @@ internal sealed class ClusterDiagnosis(ProtocolContext context)
         var node = context.Node();
         var root = node.PublishedState.Current;
         var members = reports.Select(report => FactsOf(node, report, reports)).OrderBy(static member => member.Name, StringComparer.Ordinal);
+        var times = context.Insight.Times;
+        var minuteAgo = times.At(context.Clock.GetUtcNow().AddMinutes(-1).ToUnixTimeMilliseconds()) ?? times.First;
         return new ClusterFacts([.. members], root.Kv.CurrentRevision)
         {
             Alarms = [.. root.Alarms.All],
             Tenants = node.Tenants.Reports.ListWithoutLoads(root),
             Store = root.Kv.Stats,
             IsTakingOver = root.Takeover.IsActive,
+            Hot = minuteAgo is { } since && !root.Kv.IsPartial ? KeyScan.FindHotKey(root.Kv.History, since.Revision) : null,
             HasUsers = root.Auth.IsEnabled,
         };
     }
@@ -34,7 +37,7 @@ internal sealed class ClusterDiagnosis(ProtocolContext context)
         {
             var tenant = root.Tenants.OfUser(user ?? "")?.Name;
             found.RemoveAll(finding => (finding.NeedsLogin && user is null) || (finding.Tenant is not null && finding.Tenant != tenant));
-            return found.ConvertAll(static finding => finding with { Detail = null });
+            return found.ConvertAll(static finding => finding with { Detail = null, Command = null });
         }
 
         if (root.Kv.IsPartial || !found.Exists(LimitRules.NamesKeys))

@@ -6,7 +6,7 @@ using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Diagnosis;
 
-/// <summary>Measures the figures of this member that the rules judge. It reads counters and a few small files, and never the keys. Thread-safe.</summary>
+/// <summary>Measures the figures of this member that the rules judge. It reads counters and a few small files, and not the keys. Thread-safe.</summary>
 internal sealed class HealthMeter
 {
     private static readonly TimeSpan _linkPeriod = TimeSpan.FromSeconds(30);
@@ -67,7 +67,8 @@ internal sealed class HealthMeter
             [_, "client"] => tls.ClientCertFile,
             _ => tls.CertFile,
         };
-        return new CertificateFigures { Use = use, File = file, SecondsLeft = end - _context.Clock.GetUtcNow().ToUnixTimeSeconds() };
+        var path = file.Length > 0 ? Path.GetFullPath(file) : "";
+        return new CertificateFigures { Use = use, File = path, SecondsLeft = end - _context.Clock.GetUtcNow().ToUnixTimeSeconds() };
     }
 
     private HealthFigures MeasureOverTime()

@@ -1,3 +1,4 @@
+using Kv.Actors.Apply;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Gateway.Diagnosis.Findings;
@@ -7,7 +8,7 @@ namespace Kv.Gateway.Diagnosis;
 /// <summary>Weighs all current keys and a sample of the history. It reads no value.</summary>
 internal sealed class KeyScan
 {
-    private const int MaxSamples = 10_000;
+    private const int MaxSamples = 10_000, HotSamples = 200;
 
     /// <summary>The approximate memory of a key without its name, and of an old version.</summary>
     private const int KeyBytes = 124, VersionBytes = 28;
@@ -41,6 +42,22 @@ internal sealed class KeyScan
         return new LargestKeys(scan._bytes.Describe(), scan._events.Describe(), scan._memory.Describe(), scan._versions.Describe(), scan._leased.Describe());
     }
 
+    /// <summary>Finds the key that takes most of the changes after a revision, from a few samples; null if there are few changes.</summary>
+    public static HotKey? FindHotKey(History history, long after)
+    {
+        var from = history.IndexOf(after + 1);
+        var changes = history.Count - from;
+        if (changes < HotSamples)
+        {
+            return null;
+        }
+
+        var random = new Prng(1);
+        var sampled = Enumerable.Range(0, HotSamples).Select(_ => history.KeyAt(from + random.NextInt(changes)));
+        var (key, count) = sampled.CountBy(static key => key, KeyComparer.Instance).MaxBy(static counted => counted.Value);
+        return new HotKey(RequestText.Of(key), (double)count / HotSamples, changes);
+    }
+
     /// <summary>Estimates the old versions of each key, in key order. The offsets are random, because clients write their keys in cycles.</summary>
     private static Queue<Past> SampleHistory(MvccRoot store)
     {
@@ -50,11 +67,13 @@ internal sealed class KeyScan
         var keys = new SortedDictionary<byte[], Past>(KeyComparer.Instance);
         for (var from = 0; from + step <= history.Count; from += step)
         {
-            var version = history[from + random.NextInt(step)];
-            if (store.Get(version.Key)?.Revision != version.Revision)
+            // The versions that a compaction has kept are not in the history, but each has its successor there.
+            var change = history[from + random.NextInt(step)];
+            if (store.Previous(change) is { } old)
             {
-                var known = keys.GetValueOrDefault(version.Key);
-                keys[version.Key] = new Past(version.Key, known.Versions + step, known.Bytes + (step * SizeOf(version)));
+                var known = keys.GetValueOrDefault(old.Key);
+                var versions = change.IsTombstone ? 2 * step : step;
+                keys[old.Key] = new Past(old.Key, known.Versions + versions, known.Bytes + (step * SizeOf(old)));
             }
         }
 

@@ -8,12 +8,14 @@ internal sealed class KeyScans(TimeProvider clock)
 {
     private const string Pending = "still being counted; ask again in a moment";
     private const double NotableChange = 0.1;
+    private const int SmallStoreRecords = 20_000;
 
     private static readonly TimeSpan _lifetime = TimeSpan.FromMinutes(5), _longestWait = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private Task<LargestKeys>? _scan;
     private long _started;
+    private long _compacted;
     private MvccStats _scanned;
 
     public async Task<LargestKeys> FindAsync(MvccRoot store)
@@ -35,11 +37,13 @@ internal sealed class KeyScans(TimeProvider clock)
         lock (_gate)
         {
             var hasChanged = Differ(_scanned.Records, store.Stats.Records) || Differ(_scanned.RecordBytes, store.Stats.RecordBytes);
-            var isOutdated = hasChanged || clock.GetElapsedTime(_started) > _lifetime;
+            var isCheap = store.Stats.Records < SmallStoreRecords;
+            var isOutdated = isCheap || hasChanged || _compacted != store.CompactRevision || clock.GetElapsedTime(_started) > _lifetime;
             if (_scan is null or { IsFaulted: true } || (_scan.IsCompleted && isOutdated))
             {
                 _started = clock.GetTimestamp();
                 _scanned = store.Stats;
+                _compacted = store.CompactRevision;
                 _scan = LowPriorityWork.RunAsync(() => KeyScan.Run(store));
             }
 

@@ -14,12 +14,13 @@ internal static class StatusText
 
     public static List<string> Lines(StatusReport report)
     {
-        List<string> lines = [$"Health: {report.Health}. Cluster {report.Cluster} at revision {report.Revision}, as {report.ServedBy} sees it.", ""];
+        var scope = report.Complete ? "" : ", as far as this user may see";
+        List<string> lines = [$"Health: {report.Health}{scope}. Cluster {report.Cluster} at revision {report.Revision}, as {report.ServedBy} sees it.", ""];
         lines.AddRange(Terminal.Table([["MEMBER", "ID", "STATE", "HEALTH", "RELEASE", "BEHIND", "SYNC P99", "MEMORY", "UP"], .. report.Members.Select(RowOf)]));
         var limits = report.Limits.Where(static limit => _mainLimits.Contains(limit.Name) || limit.Used > limit.Size / 10).Select(RowOf).ToList();
         if (limits.Count > 0)
         {
-            lines.AddRange(["", .. Terminal.Table([["LIMIT", "USE", "USED", "SIZE", "FULLEST"], .. limits])]);
+            lines.AddRange(["", .. Terminal.Table([["LIMIT", "USE", "FREE", "SIZE", "FULLEST"], .. limits])]);
         }
 
         foreach (var same in report.Findings.GroupBy(static finding => (finding.Severity, finding.Id)))
@@ -29,7 +30,7 @@ internal static class StatusText
 
         if (!report.Complete)
         {
-            lines.AddRange(["", "Only root sees all findings and their details: log in with --user."]);
+            lines.AddRange(["", "Only the role root sees all findings, with their details and commands."]);
         }
 
         return lines;
@@ -51,7 +52,8 @@ internal static class StatusText
     private static string[] RowOf(StatusReport.LimitRow limit)
     {
         var kind = LimitKind.Of(limit.Name);
-        return [limit.Name, Words.Percent((double)limit.Used / limit.Size), kind.Format(limit.Used), kind.Format(limit.Size), limit.Member];
+        var free = kind.Format(Math.Max(0, limit.Size - limit.Used));
+        return [limit.Name, Words.Percent((double)limit.Used / limit.Size), free, kind.Format(limit.Size), limit.Member];
     }
 
     /// <summary>Formats findings with one id. Those with the same remedy share its lines.</summary>

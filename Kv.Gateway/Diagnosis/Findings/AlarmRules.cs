@@ -30,13 +30,14 @@ internal static class AlarmRules
         var (member, limit) = cluster.FullestLimits.FirstOrDefault(pair => pair.Limit.Name == kind.Name);
         var use = limit is null ? "" : $"{kind.Describe(member, limit)} ";
         var summary = kind == LimitKind.Quota ? "The store is full, so writes are refused." : "The keys have filled their memory, so writes are refused.";
-        return new Finding($"{kind.Name}-alarm", Severity.Failure, summary, $"{use}{LimitRules.CompactAdvice(cluster)}{kind.Advice} Then clear the alarm.")
+        var canHelp = limit is null || limit.Share() < 1 || LimitRules.HasHistory(cluster, kind) || member.Figures?.Health is null;
+        return new Finding($"{kind.Name}-alarm", Severity.Failure, summary, use + LimitRules.AdviceFor(cluster, kind))
         {
             Value = limit?.Share(),
             Detail = LimitRules.LargestUserOf(cluster, kind, limit),
 
             // A repeated compaction fails, which must not prevent the next command.
-            Command = $"{cluster.CompactCommand}; etcdctl alarm disarm",
+            Command = canHelp ? $"{cluster.CompactCommand}; etcdctl alarm disarm" : null,
         };
     }
 

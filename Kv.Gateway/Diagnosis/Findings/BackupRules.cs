@@ -37,6 +37,16 @@ internal static class BackupRules
             yield return new Finding("continuous-backup-behind", Severity.Warning, summary, Advice) { Value = lag };
         }
 
+        foreach (var member in answers.Where(static member => member.Figures?.ContinuousBackup?.Disagreements.Count > 0).Take(1))
+        {
+            const string Advice = "Give all members the same --backup-to, and one key file with all keys that were used.";
+            var detail = Words.Labelled($"{member.Name} reports", Words.List(member.Figures!.ContinuousBackup.Disagreements));
+            yield return new Finding("continuous-backup-differs", Severity.Warning, "The members disagree about the continuous backup.", Advice)
+            {
+                Detail = detail,
+            };
+        }
+
         var unverified = (Verified(backups)?.AgeMs ?? cluster.Members.Max(static member => member.Figures?.UptimeMs)) / 1000.0;
         if (backups.Count > 0 && unverified > MaxUnverifiedSeconds)
         {
@@ -56,10 +66,7 @@ internal static class BackupRules
             Failure("backup-failing", scheduled?.Error, $"The last backup of {member.Name} failed.", CheckDirectory),
             Failure(
                 "continuous-backup-failing", continuous?.Error, $"The continuous backup fails on {member.Name}.",
-                "Check the credentials, the key file and the network. Another member uploads if it can."),
-            Failure(
-                "continuous-backup-differs", continuous?.Disagreements.FirstOrDefault(), $"{member.Name} disagrees with others about the continuous backup.",
-                "Give all members the same --backup-to, and one key file with all keys that were used."),
+                "Check that the member can use --backup-to and its key file. Another member uploads if it can."),
             Failure(
                 "backup-retention-failing", $"{scheduled?.NotDeleted} {continuous?.NotDeleted}".Trim(), $"{member.Name} cannot delete expired backups.",
                 "They keep using space. Check the member's permissions, and the bucket's locks."),

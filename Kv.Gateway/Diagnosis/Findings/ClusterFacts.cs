@@ -18,6 +18,8 @@ internal sealed record ClusterFacts(IReadOnlyList<MemberFacts> Members, long Rev
 
     public bool IsTakingOver { get; init; }
 
+    public HotKey? Hot { get; init; }
+
     /// <summary>Null unless the store was scanned.</summary>
     public LargestKeys? Largest { get; init; }
 

@@ -7,21 +7,24 @@ namespace Kv.Gateway.Diagnosis.Findings;
 /// <param name="Title">Completes "uses 90 % of its".</param>
 internal sealed record LimitKind(string Name, string Title, bool IsBytes, string Advice)
 {
+    private const string Again = "Then run kvactors status for the next command.";
     private const string Overload = "Writes arrive faster than the cluster commits them. Slow the busiest client down, or use faster disks or more CPU.";
     public const string FreeSpace = "Free space or enlarge the volume: a member whose disk is full stops.";
 
     public static LimitKind Quota { get; } = new(
-        "quota", "quota", IsBytes: true, "Delete keys and compact, or raise --quota-backend-bytes on all members.");
+        "quota", "quota", IsBytes: true, $"Delete keys, or raise --quota-backend-bytes on all members. {Again}");
 
     public static LimitKind KeyMemory { get; } = new(
         "key-memory", "memory for keys", IsBytes: true,
-        "Delete keys and compact, or give the members more memory. If you have set kv.store.key-memory-bytes, raise that.");
+        $"Delete keys, or give the members more memory (kv.store.key-memory-bytes, if you have set it). {Again}");
 
     public static LimitKind Events { get; } = new(
         "event-quota", "quota for events", IsBytes: true,
-        "Let the persistent actors save snapshots and delete older events, and compact. Or raise kv.events.quota-bytes on all members.");
+        $"Let the persistent actors save snapshots and delete older events, or raise kv.events.quota-bytes on all members. {Again}");
 
-    public static LimitKind Leases { get; } = OfClients("leases", "leases", "kv.limits.max-leases");
+    public static LimitKind Leases { get; } = new(
+        "leases", "leases", IsBytes: false,
+        "Fix the client that leaks. Its leases end with their TTL, or with 'etcdctl lease revoke'. Or add memory (kv.limits.max-leases, if you have set it).");
 
     public static LimitKind Memory { get; } = new(
         "memory", "memory for the store and its clients", IsBytes: true, "Give the member more memory, or close connections and watchers.");

@@ -13,6 +13,7 @@ internal static class LimitRules
 
     private const string NeverCompacted = "never-compacted";
     private const string Losers = "even if a watcher, a tenant or an undo needs them";
+    private const double HotShare = 0.2, HotChanges = 600;
     private const long NotableVersions = 10_000;
     private const long AmpleDiskBytes = 2L << 30;
 
@@ -45,16 +46,27 @@ internal static class LimitRules
         {
             yield return history;
         }
+
+        if (cluster.Hot is { Share: >= HotShare } hot && hot.Share * hot.Changes >= HotChanges)
+        {
+            var summary = $"One key takes about {Words.Percent(hot.Share)} of the last minute's {Words.Count(hot.Changes)} changes.";
+            const string Advice = "Each change adds a version. If that is not intended, fix its client: the web UI lists the clients that write most.";
+            yield return new Finding("hot-key", Severity.Notice, summary, Advice) { Value = hot.Share, Detail = $"Key: {hot.Key}.", NeedsLogin = true };
+        }
     }
 
     /// <summary>Whether <see cref="ClusterFacts.Largest"/> would add to a finding.</summary>
     public static bool NamesKeys(Finding finding) =>
         finding.Id == NeverCompacted || LimitKind.All.Any(kind => kind.IsOfStore && finding.Id.StartsWith($"{kind.Name}-", StringComparison.Ordinal));
 
-    /// <summary>Returns the beginning of an advice; empty without history.</summary>
-    public static string CompactAdvice(ClusterFacts cluster) => cluster.OldVersions == 0
-        ? ""
-        : $"Compact first: that keeps all keys, and discards {Words.Count(cluster.OldVersions)} old versions {Losers}. If it is not enough: ";
+    /// <summary>Whether a compaction can free a notable part of a limit. A few old versions can fill a quota, but not the memory.</summary>
+    public static bool HasHistory(ClusterFacts cluster, LimitKind kind) =>
+        kind.IsBytes && cluster.OldVersions > (kind == LimitKind.KeyMemory ? cluster.Store.Keys / 10 : 0);
+
+    /// <summary>Returns the advice for a limit of the store.</summary>
+    public static string AdviceFor(ClusterFacts cluster, LimitKind kind) => HasHistory(cluster, kind)
+        ? $"The command keeps all keys, and discards {Words.Count(cluster.OldVersions)} old versions {Losers}. If that is not enough: {kind.Advice}"
+        : kind.Advice;
 
     public static string TimeLeft(double seconds) => seconds > 0 ? $"At the present rate, it is full in {Words.Time(seconds)}. " : "";
 
@@ -79,12 +91,9 @@ internal static class LimitRules
     {
         var kind = LimitKind.Of(limit.Name);
         var finding = Explain(cluster, member, limit) with { Member = null };
-
-        // A few old versions can fill a quota, but not the memory.
-        var hasHistory = cluster.OldVersions > cluster.Store.Keys / 20 || (kind != LimitKind.KeyMemory && cluster.OldVersions >= 100);
-        return kind == LimitKind.Leases || !hasHistory
-            ? finding
-            : finding with { Advice = TimeLeft(limit.SecondsLeft) + CompactAdvice(cluster) + kind.Advice, Command = cluster.CompactCommand };
+        return HasHistory(cluster, kind)
+            ? finding with { Advice = TimeLeft(limit.SecondsLeft) + AdviceFor(cluster, kind), Command = cluster.CompactCommand }
+            : finding;
     }
 
     private static Finding Explain(ClusterFacts cluster, MemberFacts member, LimitFigures limit)
@@ -113,7 +122,8 @@ internal static class LimitRules
     {
         var isCompacted = cluster.Members.Any(static member => member.Health.IsCompacted) || cluster.Tenants.Any(static tenant => tenant.HistorySeconds > 0);
         var ofStore = cluster.FullestLimits.Where(static pair => LimitKind.Of(pair.Limit.Name) is { IsOfStore: true, IsBytes: true });
-        var isHalfFull = ofStore.Any(static pair => pair.Limit.Share() > 0.5);
+        var share = ofStore.Select(static pair => pair.Limit.Share()).DefaultIfEmpty().Max();
+        var isHalfFull = share > 0.5;
         if (isCompacted || cluster.OldVersions <= cluster.Store.Keys || (cluster.OldVersions < NotableVersions && !isHalfFull))
         {
             return null;
@@ -121,14 +131,15 @@ internal static class LimitRules
 
         const string Advice = "Unless a client compacts, as Kubernetes does, set --auto-compaction-retention=1h on all members.";
         var summary = $"The history is not compacted. Keys: {Words.Count(cluster.Store.Keys)}; old versions: {Words.Count(cluster.OldVersions)}.";
-        var notice = new Finding(NeverCompacted, Severity.Notice, summary, Advice)
+        var finding = new Finding(NeverCompacted, isHalfFull ? Severity.Warning : Severity.Notice, summary, Advice)
         {
             Value = cluster.OldVersions,
             Detail = Words.Labelled("Most old versions", cluster.Largest?.OldVersions),
         };
-        return !isHalfFull ? notice : notice with
+
+        // A limit that is nearly full has the command in its own finding.
+        return !isHalfFull || share > NearlyFull ? finding : finding with
         {
-            Severity = Severity.Warning,
             Advice = $"{Advice} The command discards the old versions now, {Losers}.",
             Command = cluster.CompactCommand,
         };

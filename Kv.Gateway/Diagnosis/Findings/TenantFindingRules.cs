@@ -6,6 +6,8 @@ namespace Kv.Gateway.Diagnosis.Findings;
 internal static class TenantFindingRules
 {
     private const long MiB = 1 << 20;
+    private const string ShareAdvice = "A tenant's share is most of what other clients leave, so the cause may be theirs. "
+        + "Let the largest user delete keys and compact, or revoke leases. Or give the members more memory.";
 
     public static IEnumerable<Finding> Find(ClusterFacts cluster) =>
         cluster.Tenants.SelectMany(tenant => new[] { Access(cluster, tenant), Quota(cluster, tenant), Memory(tenant), Leases(tenant) }).OfType<Finding>();
@@ -55,10 +57,10 @@ internal static class TenantFindingRules
     }
 
     private static Finding? Memory(TenantReport tenant) =>
-        Limit(tenant, "tenant-key-memory-limit", LimitKind.KeyMemory, tenant.KeyMemoryBytes, tenant.KeyMemoryShareBytes, LimitKind.KeyMemory.Advice);
+        Limit(tenant, "tenant-key-memory-limit", LimitKind.KeyMemory, tenant.KeyMemoryBytes, tenant.KeyMemoryShareBytes, ShareAdvice);
 
     private static Finding? Leases(TenantReport tenant) =>
-        Limit(tenant, "tenant-leases-limit", LimitKind.Leases, tenant.Leases, tenant.LeaseShare, LimitKind.Leases.Advice);
+        Limit(tenant, "tenant-leases-limit", LimitKind.Leases, tenant.Leases, tenant.LeaseShare, ShareAdvice);
 
     private static Finding? Limit(TenantReport tenant, string id, LimitKind kind, long used, long size, string advice)
     {

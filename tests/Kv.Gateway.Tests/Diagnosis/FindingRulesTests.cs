@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -73,6 +74,8 @@ public sealed partial class FindingRulesTests
         ["all are late"] = ("", Late(9, 20, 7)),
         ["two are behind"] = ("member-behind member-behind", Reporting(new() { CommitIndex = 9000, AppliedIndex = 9000 })),
         ["old versions"] = ("never-compacted", With(new()) with { Store = new MvccStats(10, 20_000, 0) }),
+        ["a hot key"] = ("hot-key", With(new()) with { Hot = new HotKey("k", 0.5, 2000) }),
+        ["the only key of a quiet store"] = ("", With(new()) with { Hot = new HotKey("k", 1, 300) }),
         ["a retention"] = ("", With(new() { IsCompacted = true }) with { Store = new MvccStats(10, 20_000, 0) }),
         ["a failed backup"] = ("backup-failing", Reporting(new() { Backup = new() { Error = "no space" } })),
         ["a verified backup"] = ("", Uploading(new() { Verified = new() { AgeMs = 60_000 } })),
@@ -126,6 +129,17 @@ public sealed partial class FindingRulesTests
 
         Assert.Equal(severity, finding.SeverityName);
         Assert.Equal(secondsLeft > 0, finding.Advice.Contains("full in 10 min", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(300, false)]
+    [InlineData(30_000, true)]
+    public void A_compaction_is_offered_only_if_it_can_free_the_memory(int oldVersions, bool isOffered)
+    {
+        var alarm = new AlarmMember { MemberID = AlarmSet.MemoryId.Value, Alarm = AlarmType.Nospace };
+        var full = Using("key-memory", 100) with { Alarms = [alarm], Store = new MvccStats(27_000, 27_000 + oldVersions, 0) };
+
+        Assert.Equal(isOffered ? 1 : 0, FindingRules.Find(full).Count(static finding => finding.Command is not null));
     }
 
     private static MemberFacts Follower(ulong id)

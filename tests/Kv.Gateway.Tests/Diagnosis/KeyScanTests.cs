@@ -26,5 +26,6 @@ public sealed class KeyScanTests
         Assert.Equal("""prefix "jobs/" (100 %), key "jobs/hot\x1b" (100 %)""", largest.OldVersions);
         Assert.Matches("""^prefix "files/" .9[78] %.$""", largest.Bytes);
         Assert.Null(largest.EventBytes);
+        Assert.InRange(KeyScan.FindHotKey(store.Root.History, after: 10_000)!.Share, 0.4, 0.6);
     }
 }

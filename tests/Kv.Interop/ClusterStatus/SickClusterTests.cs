@@ -29,8 +29,8 @@ public sealed partial class SickClusterTests
         Assert.Contains("prefix \"jobs/\"", await shell.FindingAsync("key-memory-limit"), StringComparison.Ordinal);
         Assert.Contains(@"key ""jobs/\x1b[2J", await shell.FindingAsync("never-compacted"), StringComparison.Ordinal);
         await Eventually.ReturnsAsync(() => shell.DoAsync($"curl -s {member.Url}/metrics"), static page => page.Contains("id=\"key-memory-limit\""));
-        await shell.RepairAsync("never-compacted");
-        await shell.GoneAsync("key-memory-limit");
+        await shell.RepairAsync("key-memory-limit");
+        await shell.GoneAsync("never-compacted");
 
         await Assert.ThrowsAsync<RpcException>(() => WriteHotKeysAsync(client, 20_000));
         Assert.DoesNotContain("quota", await shell.FindingAsync("key-memory-alarm"), StringComparison.Ordinal);
@@ -52,6 +52,13 @@ public sealed partial class SickClusterTests
         await shell.DoAsync($"while {Put}; do :; done");
         await shell.RepairAsync("quota-alarm");
         await shell.DoAsync(Put);
+
+        // The values of deleted keys count, although a compaction has taken them out of the history.
+        await shell.DoAsync($"for i in $(seq 15); do {Put}/$i; done");
+        await shell.DoAsync((await shell.FindingAsync("quota-limit")).Split("$ ")[1]);
+        await shell.DoAsync("etcdctl del --prefix large/");
+        Assert.Contains("prefix \"large/\" (93 %)", await shell.FindingAsync("quota-limit"), StringComparison.Ordinal);
+        await shell.RepairAsync("quota-limit");
 
         using (var client = new StoreClient(member, "127.0.0.9"))
         using (var watch = await client.WatchAsync())
