@@ -133,7 +133,7 @@ public sealed partial class SickClusterTests
     public async Task A_certificate_and_a_CA_that_expire_are_replaced_without_a_restart()
     {
         using var authority = new Certificates();
-        var soon = DateTimeOffset.UtcNow.AddDays(2);
+        var soon = DateTimeOffset.UtcNow.AddHours(47);
         var (cert, key) = authority.Make("member", soon, "127.0.0.1");
         using var expiring = authority.Reissue(authority, soon);
         var trusted = Path.Combine(authority.Folder, "trusted.pem");
@@ -141,7 +141,7 @@ public sealed partial class SickClusterTests
         await using var member = await KvServer.StartAsync($"--cert-file={cert}", $"--key-file={key}", $"--trusted-ca-file={trusted}");
         var shell = new OperatorShell(member) { Variables = { ["ETCDCTL_CACERT"] = authority.AuthorityFile, ["ETCDCTL_CERT"] = cert, ["ETCDCTL_KEY"] = key } };
 
-        Assert.Contains($"expires in 48 hours.\n    File: {cert}", await shell.FindingAsync("client-certificate"), StringComparison.Ordinal);
+        Assert.Contains($"expires in 47 hours.\n    File: {cert}", await shell.FindingAsync("client-certificate"), StringComparison.Ordinal);
         Assert.Contains(trusted, await shell.FindingAsync("client-ca-certificate"), StringComparison.Ordinal);
 
         authority.Make("member", soon.AddDays(20), "127.0.0.1");
