@@ -9,6 +9,7 @@ using Kv.Load.Consul;
 using Kv.Load.Events;
 using Kv.Load.Figures;
 using Kv.Load.Latency;
+using Kv.Load.Nodes;
 using Kv.Load.Servers;
 using Kv.Load.Tenants;
 using Kv.Load.Workloads;
@@ -270,6 +271,7 @@ return await new RootCommand($"Load generator for anything that speaks the etcd 
 {
     compare,
     FiguresCommand.Create(rounds, dataRoot),
+    NodesCommand.Create(gateway, baseline, flags, members, dataRoot),
     LatencyCommand.Create(rounds, gateway, baseline, flags, dataRoot),
     run,
     beside,

@@ -26,6 +26,21 @@ internal static class Charts
         return Export(chart);
     }
 
+    /// <summary>Draws the heartbeats' p99 against the size of a Kubernetes cluster, with a line for each server.</summary>
+    public static string ByNodes(IEnumerable<(string Server, int Nodes, double P99Ms)> points, int members)
+    {
+        var conditions = $"A model of the storage traffic, not a real cluster. Members: {members}. A line ends at the server's first fault.";
+        var chart = Create("Heartbeat latency under Kubernetes' load", conditions);
+        foreach (var server in points.GroupBy(static point => point.Server))
+        {
+            var marker = chart.Series.Count == 0 ? MarkerType.Circle : MarkerType.Square;
+            AddLine(chart, server.Key, server.Select(static point => new DataPoint(point.Nodes, point.P99Ms)), marker);
+        }
+
+        AddAxes(chart, "Nodes", "p99 latency, ms (log scale)", headroom: 1.5);
+        return Export(chart);
+    }
+
     /// <summary>Draws the slowest puts against time, with a line for each server and a mark for each event.</summary>
     public static string OverTime(IReadOnlyList<Timeline> timelines)
     {

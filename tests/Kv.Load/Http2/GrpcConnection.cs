@@ -38,6 +38,7 @@ internal sealed class GrpcConnection : IDisposable
     private FrameBuffer _filling = new();
     private FrameBuffer _sending = new();
     private byte[] _incoming = new byte[256 * 1024];
+    private byte[] _spare = [];                                // an ended call's buffer, so that each page of a list does not grow its own
     private int _nextStream = 1;
     private long _window = 65_535;
     private long _initialStreamWindow = 65_535;
@@ -314,6 +315,7 @@ internal sealed class GrpcConnection : IDisposable
             case FrameHeaders when (flags & EndStream) != 0:
                 if (Remove(stream) is { } ended)
                 {
+                    _spare = ended.Buffer.Length > _spare.Length ? ended.Buffer : _spare;
                     ended.Handler.OnEnd(this, stream, failed: !ended.Answered);
                 }
 
@@ -458,6 +460,8 @@ internal sealed class GrpcConnection : IDisposable
 
         public ICallHandler Handler { get; } = handler;
 
+        public byte[] Buffer => _partial;
+
         public long Window { get; set; }
 
         public long Unacknowledged { get; set; }
@@ -487,7 +491,8 @@ internal sealed class GrpcConnection : IDisposable
             {
                 if (_partial.Length < rest)
                 {
-                    _partial = new byte[Math.Max(rest, 4096)];
+                    _partial = connection._spare.Length >= rest ? connection._spare : new byte[Math.Max(rest, 4096)];
+                    connection._spare = [];
                 }
 
                 payload[^rest..].CopyTo(_partial);

@@ -19,7 +19,7 @@ internal sealed class ServerProcess : StartedServer
         Client = new IPEndPoint(IPAddress.Loopback, server.Port);
         server.Build = kind.Build;
         server.Launcher = [.. server.Launcher, .. kind.Launcher];
-        server.UseFlags([.. kind.Arguments, .. kind.Security.Flags, "--log-level=warn", "--quota-backend-bytes=8589934592"]);
+        server.UseFlags(["--log-level=warn", "--quota-backend-bytes=8589934592", .. kind.Arguments, .. kind.Security.Flags]);
         Relaunch(empty: false);
     }
 

@@ -42,6 +42,9 @@ internal abstract class Target
     /// <summary>Peak resident memory in bytes; for a cluster, that of the largest member.</summary>
     public virtual double PeakResidentBytes() => Field("status", "VmHWM:") * 1024;
 
+    /// <summary>Resident memory in bytes, without mapped files.</summary>
+    public double AnonymousBytes() => Field("status", "RssAnon:") * 1024;
+
     /// <summary>Number of open file handles.</summary>
     public double FileHandles() => ProcessId is { } id ? Directory.GetFiles($"/proc/{id}/fd").Length : double.NaN;
 
