@@ -28,9 +28,10 @@ internal sealed class LimitMeter(ProtocolContext context, SeriesSet series)
 
     public void AddTo(HealthFigures health)
     {
+        var refusals = context.Metrics.LimitRefusals.Read().ToDictionary();
         foreach (var (name, used, size) in ReadUses().Where(static use => use.Size is > 0 and < long.MaxValue))
         {
-            health.Limits.Add(Measure(LimitKind.Of(name), used, size));
+            health.Limits.Add(Measure(LimitKind.Of(name), used, size, refusals.GetValueOrDefault(name)));
         }
 
         var root = context.Node().PublishedState.Current;
@@ -61,9 +62,8 @@ internal sealed class LimitMeter(ProtocolContext context, SeriesSet series)
         yield return (LimitKind.Files.Name, _openFiles, _maxFiles);
     }
 
-    private LimitFigures Measure(LimitKind kind, double used, double size)
+    private LimitFigures Measure(LimitKind kind, double used, double size, double refusals)
     {
-        var refusals = context.Metrics.LimitRefusals.Read().FirstOrDefault(counter => counter.Label == kind.Name).Value;
         var limit = new LimitFigures
         {
             Name = kind.Name,

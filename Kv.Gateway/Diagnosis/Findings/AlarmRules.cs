@@ -6,19 +6,33 @@ namespace Kv.Gateway.Diagnosis.Findings;
 /// <summary>Explains alarms and lost values.</summary>
 internal static class AlarmRules
 {
+    private const string Disarm = "etcdctl alarm disarm";
+
     public static IEnumerable<Finding> Find(ClusterFacts cluster)
     {
         var withLosses = cluster.Members.Where(static member => member.Health.LostValuesEnd > 0);
         return cluster.Alarms.Select(alarm => Explain(cluster, alarm)).Concat(withLosses.Select(LostValues));
     }
 
-    public static Finding Explain(ClusterFacts cluster, AlarmMember alarm) =>
-        alarm.Alarm == AlarmType.Nospace ? NoSpace(cluster, CauseOf(cluster, alarm)) : Corrupt(cluster.Find(alarm.MemberID), alarm);
+    public static Finding Explain(ClusterFacts cluster, AlarmMember alarm)
+    {
+        var member = alarm.Alarm == AlarmType.Corrupt ? cluster.Find(alarm.MemberID) : null;
+        var finding = alarm.Alarm == AlarmType.Corrupt ? Corrupt(member, alarm) : NoSpace(cluster, CauseOf(cluster, alarm));
+
+        // etcdctl disarms all alarms at once, which would let another corrupt member serve.
+        var others = cluster.Alarms.Where(other => other.Alarm == AlarmType.Corrupt && !other.Equals(alarm));
+        var mayDisarm = others.All(other => other.MemberID != 0 && cluster.Find(other.MemberID) is null);
+        return mayDisarm ? finding : finding with
+        {
+            Advice = "Disarm no alarm before all corrupt members are removed. Then run kvactors status for the next command.",
+            Command = member is null ? null : Removal(member),
+        };
+    }
 
     /// <summary>Returns the limit behind a NOSPACE alarm. Release 0.3.0 raises the alarm for memory under a member's id, like that for the quota.</summary>
     public static LimitKind CauseOf(ClusterFacts cluster, AlarmMember alarm)
     {
-        var hasOldMember = cluster.Members.Any(static member => member.Figures?.Health is null);
+        var hasOldMember = cluster.Members.Any(static member => member.HasAnswered && member.Figures?.Health is null);
         var isMemoryLikely = ShareOf(LimitKind.Quota) < LimitRules.NearlyFull && ShareOf(LimitKind.KeyMemory) is null or > 0.5;
         return alarm.MemberID == AlarmSet.MemoryId.Value || (hasOldMember && isMemoryLikely) ? LimitKind.KeyMemory : LimitKind.Quota;
 
@@ -31,14 +45,16 @@ internal static class AlarmRules
         var use = limit is null ? "" : $"{kind.Describe(member, limit)} ";
         var summary = kind == LimitKind.Quota ? "The store is full, so writes are refused." : "The keys have filled their memory, so writes are refused.";
         var canHelp = limit is null || limit.Share() < 1 || LimitRules.HasHistory(cluster, kind) || member.Figures?.Health is null;
-        return new Finding($"{kind.Name}-alarm", Severity.Failure, summary, use + LimitRules.AdviceFor(cluster, kind))
+        var finding = new Finding($"{kind.Name}-alarm", Severity.Failure, summary, use + LimitRules.AdviceFor(cluster, kind))
         {
             Value = limit?.Share(),
             Detail = LimitRules.LargestUserOf(cluster, kind, limit),
 
             // A repeated compaction fails, which must not prevent the next command.
-            Command = canHelp ? $"{cluster.CompactCommand}; etcdctl alarm disarm" : null,
+            Command = canHelp ? $"{cluster.CompactCommand}; {Disarm}" : null,
         };
+        var hasRoom = limit?.Share() < LimitRules.MayRefuse;
+        return hasRoom ? finding with { Advice = $"{use}There is room again, so disarm the alarm.", Command = Disarm } : finding;
     }
 
     private static Finding Corrupt(MemberFacts? member, AlarmMember alarm)
@@ -53,17 +69,19 @@ internal static class AlarmRules
                 Member = member.Name,
                 Summary = $"The data of {member.Name} differs from the others', so writes are refused.",
                 Advice = "Unless --manage-members repairs it, remove the member, clear the alarm, and add the member again with an empty data directory.",
-                Command = $"etcdctl member remove {member.Id} && etcdctl alarm disarm",
+                Command = $"{Removal(member)} && {Disarm}",
             },
             _ when alarm.MemberID != 0 => finding with
             {
                 Summary = "A removed member still has the CORRUPT alarm, so writes are refused.",
                 Advice = "Clear the alarm.",
-                Command = "etcdctl alarm disarm",
+                Command = Disarm,
             },
             _ => finding,
         };
     }
+
+    private static string Removal(MemberFacts member) => $"etcdctl member remove {member.Id}";
 
     private static Finding LostValues(MemberFacts member) => new(
         "value-lost", Severity.Failure, $"{member.Name} has lost values of old revisions, so snapshots and backups fail.",

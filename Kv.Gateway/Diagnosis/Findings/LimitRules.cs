@@ -12,7 +12,7 @@ internal static class LimitRules
     public const double MayRefuse = 0.7;
 
     private const string NeverCompacted = "never-compacted";
-    private const string Losers = "even if a watcher, a tenant or an undo needs them";
+    private const string HistoryRisk = "even if a watcher, a tenant or an undo needs them";
     private const double HotShare = 0.2, HotChanges = 600;
     private const long NotableVersions = 10_000;
     private const long AmpleDiskBytes = 2L << 30;
@@ -65,7 +65,7 @@ internal static class LimitRules
 
     /// <summary>Returns the advice for a limit of the store.</summary>
     public static string AdviceFor(ClusterFacts cluster, LimitKind kind) => HasHistory(cluster, kind)
-        ? $"The command keeps all keys, and discards {Words.Count(cluster.OldVersions)} old versions {Losers}. If that is not enough: {kind.Advice}"
+        ? $"The command keeps all keys, and discards {Words.Count(cluster.OldVersions)} old versions {HistoryRisk}. If that is not enough: {kind.Advice}"
         : kind.Advice;
 
     public static string TimeLeft(double seconds) => seconds > 0 ? $"At the present rate, it is full in {Words.Time(seconds)}. " : "";
@@ -87,12 +87,14 @@ internal static class LimitRules
     private static bool IsShort(LimitFigures limit) =>
         limit is not { Name: "memory", Holder: "" } && limit.Share() > (limit.IsRefusing ? MayRefuse : NearlyFull);
 
+    private static string OutlookOf(LimitFigures limit) => limit.IsRefusing ? "It has refused clients in the last minute. " : TimeLeft(limit.SecondsLeft);
+
     private static Finding OfStore(ClusterFacts cluster, MemberFacts member, LimitFigures limit)
     {
         var kind = LimitKind.Of(limit.Name);
         var finding = Explain(cluster, member, limit) with { Member = null };
         return HasHistory(cluster, kind)
-            ? finding with { Advice = TimeLeft(limit.SecondsLeft) + AdviceFor(cluster, kind), Command = cluster.CompactCommand }
+            ? finding with { Advice = OutlookOf(limit) + AdviceFor(cluster, kind), Command = cluster.CompactCommand }
             : finding;
     }
 
@@ -105,8 +107,7 @@ internal static class LimitRules
             _ when kind.IsDisk && IsAmple(member, limit) => Severity.Notice,
             _ => Severity.Warning,
         };
-        var outlook = limit.IsRefusing ? "It has refused clients in the last minute. " : TimeLeft(limit.SecondsLeft);
-        return new Finding($"{kind.Name}-limit", severity, kind.Describe(member, limit), outlook + kind.Advice)
+        return new Finding($"{kind.Name}-limit", severity, kind.Describe(member, limit), OutlookOf(limit) + kind.Advice)
         {
             Member = member.Name,
             Value = limit.Share(),
@@ -140,7 +141,7 @@ internal static class LimitRules
         // A limit that is nearly full has the command in its own finding.
         return !isHalfFull || share > NearlyFull ? finding : finding with
         {
-            Advice = $"{Advice} The command discards the old versions now, {Losers}.",
+            Advice = $"{Advice} The command discards the old versions now, {HistoryRisk}.",
             Command = cluster.CompactCommand,
         };
     }

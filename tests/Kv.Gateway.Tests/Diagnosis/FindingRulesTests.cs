@@ -142,6 +142,18 @@ public sealed partial class FindingRulesTests
         Assert.Equal(isOffered ? 1 : 0, FindingRules.Find(full).Count(static finding => finding.Command is not null));
     }
 
+    [Fact]
+    public void An_alarm_is_only_disarmed_if_there_is_room_and_never_together_with_that_of_a_corrupt_member()
+    {
+        var roomy = Alarmed(Using("quota", 50), AlarmType.Nospace);
+        var corrupt = new ulong[] { 2, 3 }.Select(static id => new AlarmMember { MemberID = id, Alarm = AlarmType.Corrupt });
+
+        var commands = FindingRules.Find(roomy with { Alarms = [.. roomy.Alarms, .. corrupt] }).Select(static finding => finding.Command);
+
+        Assert.Equal([null, "etcdctl member remove 2", "etcdctl member remove 3"], commands);
+        Assert.Equal("etcdctl alarm disarm", Assert.Single(FindingRules.Find(roomy)).Command);
+    }
+
     private static MemberFacts Follower(ulong id)
     {
         var health = new HealthFigures { HasBackup = true, Settings = { ["--max-txn-ops"] = "128" } };

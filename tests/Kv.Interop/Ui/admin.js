@@ -93,7 +93,7 @@ module.exports = {
     await visitor.call('maintenance/alarm', { action: 'ACTIVATE', memberID: members[0].ID, alarm: 'NOSPACE' });
     await visitor.reopen('#/');
     await visitor.page.getByRole('heading', { level: 1, name: 'The store is full, so writes are refused.' }).waitFor();
-    await visitor.see(/^etcdctl compact --physical .*; etcdctl alarm disarm$/);
+    await visitor.see(/^etcdctl alarm disarm$/);
     await visitor.open('#/admin/data');
     await visitor.button('Disarm NOSPACE …').click();
     await visitor.confirm('Disarm');
