@@ -7,6 +7,12 @@ namespace Kv.Interop.ClusterStatus;
 /// <summary>A shell in which <c>kvactors</c> and <c>etcdctl</c> reach a cluster.</summary>
 internal sealed class OperatorShell(params KvServer[] members)
 {
+    /// <summary>etcdctl allows two seconds to connect and log in, which a busy machine can spend on the password's hash.</summary>
+    private const string Functions = """
+        kvactors() { "$HOST" "$PROGRAM" "$@"; }
+        etcdctl() { command etcdctl --dial-timeout=1m --command-timeout=1m "$@"; }
+        """;
+
     public Dictionary<string, string> Variables { get; } = new()
     {
         ["ETCDCTL_ENDPOINTS"] = string.Join(',', members.Select(static member => member.Url)),
@@ -15,7 +21,7 @@ internal sealed class OperatorShell(params KvServer[] members)
     };
 
     public Task<CommandResult> RunAsync(string script) =>
-        Command.RunAsync("bash", ["-c", $$"""kvactors() { "$HOST" "$PROGRAM" "$@"; }; {{script}}"""], variables: Variables);
+        Command.RunAsync("bash", ["-c", $"{Functions}\n{script}"], variables: Variables);
 
     public async Task<string> DoAsync(string script) => (await RunAsync(script)).Succeeded();
 
