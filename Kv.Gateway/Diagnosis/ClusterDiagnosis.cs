@@ -62,9 +62,11 @@ internal sealed class ClusterDiagnosis(ProtocolContext context)
             _ => "follower",
         };
         var hasOwnName = member.Name.Length > 0 && all.Count(other => other.Member.Name == member.Name) == 1;
+        var name = hasOwnName ? member.Name : $"{member.Id}";
 
         // A cached report may predate the loss of the member.
-        return new MemberFacts(member.Id, hasOwnName ? member.Name : $"{member.Id}", state, isConnected ? report.Figures : null)
+        var figures = isConnected ? report.Figures : null;
+        return new MemberFacts(member.Id, name, state, figures)
         {
             IsLearner = member.IsLearner,
             IsIncapable = isConnected && report.IsIncapable,

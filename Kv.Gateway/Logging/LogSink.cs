@@ -76,7 +76,9 @@ public sealed class LogSink : IDisposable
 
         if (level >= KvLogLevel.Warn)
         {
-            Warnings.Add(level, TimeText(), caller, isForeign ? "see the member's log" : message, isForeign ? [] : fields, exception);
+            var keptMessage = isForeign ? "see the member's log" : message;
+            var keptFields = isForeign ? [] : fields;
+            Warnings.Add(level, TimeText(), caller, keptMessage, keptFields, exception);
         }
 
         var line = new ArrayBufferWriter<byte>(256);
