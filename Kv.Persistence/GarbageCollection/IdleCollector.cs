@@ -4,8 +4,7 @@ namespace Kv.Persistence.GarbageCollection;
 /// <remarks>
 /// A collection pauses the process for as long as it takes to move the objects that survived since the last one. In a large store each write leaves a surviving
 /// tree node, because two writes rarely touch the same node. With a million keys and 1,000 puts per second, the runtime's own collections, one per 16 MiB
-/// allocated, take 5 to 20 ms; one per 2 MiB takes 3 ms. Under load the runtime decides, because many small collections cost more in total. None are started
-/// during a full background collection: a forced one would wait for it to end, which takes a second with four million keys.
+/// allocated, take several times as long as one per MiB. Under load the runtime decides, because many small collections cost more in total.
 /// </remarks>
 /// <param name="heap">The process's heap.</param>
 /// <param name="clock">Measures the time between two collections.</param>
@@ -18,11 +17,15 @@ public sealed class IdleCollector(IdleCollector.Heap heap, TimeProvider clock)
     public const long ManyWrites = 10;
 
     /// <summary>Bytes to allocate between two collections.</summary>
-    public const long StepBytes = 2 << 20;
+    public const long StepBytes = 1 << 20;
 
     /// <summary>Shortest time between two collections, because other code in the process may allocate much more than writes do.</summary>
     public static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>The rate at which the store counts as under load, even if the writes arrive one by one.</summary>
+    private const double ManyWritesPerSecond = 2000;
+
+    private long _writes;                                      // since the last collection
     private int _collections;
     private long _allocated;
     private long _collected;
@@ -41,6 +44,7 @@ public sealed class IdleCollector(IdleCollector.Heap heap, TimeProvider clock)
     /// <param name="writes">The number of writes in the batch, or of changed keys if that is larger, plus the writes that are already waiting.</param>
     public void AfterBatch(long keys, long writes)
     {
+        _writes += writes;
         if (keys < LargeStoreKeys || writes >= ManyWrites)
         {
             return;
@@ -52,14 +56,26 @@ public sealed class IdleCollector(IdleCollector.Heap heap, TimeProvider clock)
             return;
         }
 
-        if (heap.Allocated() - _allocated >= StepBytes && clock.GetElapsedTime(_collected) >= MinInterval)
+        if (heap.Allocated() - _allocated < StepBytes)
+        {
+            return;
+        }
+
+        var elapsed = clock.GetElapsedTime(_collected);
+        if (elapsed >= MinInterval && _writes < ManyWritesPerSecond * elapsed.TotalSeconds)
         {
             heap.Collect();
             Remember();
         }
     }
 
-    private void Remember() => (_collections, _allocated, _collected) = (heap.Collections(), heap.Allocated(), clock.GetTimestamp());
+    private void Remember()
+    {
+        _collections = heap.Collections();
+        _allocated = heap.Allocated();
+        _collected = clock.GetTimestamp();
+        _writes = 0;
+    }
 
     /// <summary>A garbage-collected heap.</summary>
     /// <param name="Allocated">Returns the total bytes allocated.</param>

@@ -63,6 +63,23 @@ public class IdleCollectorTests
         Assert.Equal(2, _asked);
     }
 
+    [Theory]
+    [InlineData(1000, 1)]
+    [InlineData(5000, 0)]
+    public void Many_single_writes_count_as_load(int writesInOneSecond, int collections)
+    {
+        for (var i = 0; i < writesInOneSecond; i++)
+        {
+            _collector.AfterBatch(Many, writes: 1);
+        }
+
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        _allocated += IdleCollector.StepBytes;
+        _collector.AfterBatch(Many, writes: 1);
+
+        Assert.Equal(collections, _asked);
+    }
+
     private void Collect()
     {
         _collections++;
