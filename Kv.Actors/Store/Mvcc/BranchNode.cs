@@ -19,8 +19,9 @@ internal sealed class BranchNode : KeyNode
     internal BranchNode(long stamp)
         : base(stamp) => (_children, _separators, _live) = (new KeyNode[SparePlaces], new byte[SparePlaces][], new int[SparePlaces]);
 
-    /// <summary>Creates a blank branch for <see cref="BecomeCopyOf(BranchNode, long)"/>.</summary>
-    internal BranchNode() => (_children, _separators, _live) = ([], [], []);
+    /// <summary>Copies a published branch, as the base class describes.</summary>
+    internal BranchNode(BranchNode original, long stamp)
+        : base(original, stamp) => (_children, _separators, _live) = (original._children, original._separators, original._live);
 
     internal override int Live => LiveBefore(Count);
 
@@ -64,13 +65,6 @@ internal sealed class BranchNode : KeyNode
     }
 
     internal void RemoveAt(int index) => RemovePlace(index);
-
-    /// <summary>Makes this blank branch a copy of <paramref name="original"/>, as the base class describes.</summary>
-    internal void BecomeCopyOf(BranchNode original, long stamp)
-    {
-        base.BecomeCopyOf(original, stamp);
-        (_children, _separators, _live) = (original._children, original._separators, original._live);
-    }
 
     internal override KeyNode SplitAt(int index, long stamp)
     {
@@ -116,10 +110,16 @@ internal sealed class BranchNode : KeyNode
 
     protected override void MoveEntries(ReadOnlySpan<byte> places, int length)
     {
-        var (children, separators, live) = (NewArray<KeyNode>(length), NewArray<byte[]>(length), NewArray<int>(length));
+        var children = new KeyNode[length];
+        var separators = new byte[length][];
+        var live = new int[length];
+        Span<KeyNode> childTarget = children;                  // a store into an array would read the type of each entry
+        Span<byte[]> separatorTarget = separators;
         for (var i = 0; i < places.Length; i++)
         {
-            (children[i], separators[i], live[i]) = (_children[places[i]], _separators[places[i]], _live[places[i]]);
+            childTarget[i] = _children[places[i]];
+            separatorTarget[i] = _separators[places[i]];
+            live[i] = _live[places[i]];
         }
 
         (_children, _separators, _live) = (children, separators, live);

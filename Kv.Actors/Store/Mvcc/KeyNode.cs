@@ -37,19 +37,9 @@ internal abstract class KeyNode
     /// <summary>The number of spare places in new arrays, which allows that many changes without reallocation.</summary>
     protected const int SparePlaces = 16;
 
-    private const int MaxPlaces = Capacity + SparePlaces;
-
     internal long Stamp;
     internal int Count;
 
-    /// <summary>Whether new arrays are allocated on the pinned object heap. The nodes of a large tree set this.</summary>
-    /// <remarks>
-    /// Their arrays live long enough to reach the old generation. There each one leaves a gap among the keys, which is too small for the runs of survivors that
-    /// the collector moves as a whole: scattered puts left 100 bytes of gaps for each key. The pinned heap fills its gaps with the next arrays.
-    /// They all have the same size in bytes, because its allocator searches a list of gaps for one that fits: with mixed sizes, that search took most of a
-    /// put's time at three million keys.
-    /// </remarks>
-    internal bool PinsArrays;
     private int _shared;
     private short _used;                                       // places taken; those below the next number may be seen by published nodes
     private short _published;
@@ -73,13 +63,8 @@ internal abstract class KeyNode
         }
     }
 
-    /// <summary>Creates a blank node, which becomes a copy later.</summary>
-    protected KeyNode() => _prefixes = [];
-
-    /// <summary>
-    /// Makes this node a copy of <paramref name="original"/>, which belongs to a published root and does not change any more. It is copied once.
-    /// </summary>
-    protected void BecomeCopyOf(KeyNode original, long stamp)
+    /// <summary>Copies <paramref name="original"/>, which belongs to a published root and does not change any more. It is copied once.</summary>
+    protected KeyNode(KeyNode original, long stamp)
     {
         Stamp = stamp;
         Count = original.Count;
@@ -230,11 +215,6 @@ internal abstract class KeyNode
         ComputePrefixes();
     }
 
-    /// <summary>Allocates an array for entries: see <see cref="PinsArrays"/>.</summary>
-    /// <returns>An array of at least that length.</returns>
-    protected T[] NewArray<T>(int length) =>
-        PinsArrays && length == MaxPlaces ? GC.AllocateArray<T>(MaxPlaces * sizeof(ulong) / Unsafe.SizeOf<T>(), pinned: true) : new T[length];
-
     /// <summary>Moves the entries at <paramref name="places"/> to the start of new arrays.</summary>
     /// <param name="places">The place of each entry, in order.</param>
     /// <param name="length">Length of the new arrays.</param>
@@ -250,7 +230,7 @@ internal abstract class KeyNode
     protected void Renew()
     {
         Span<byte> places = _order;
-        var prefixes = NewArray<ulong>(PinsArrays ? MaxPlaces : Count + SparePlaces);
+        var prefixes = new ulong[Count + SparePlaces];
         for (var i = 0; i < Count; i++)
         {
             prefixes[i] = _prefixes[places[i]];
@@ -334,7 +314,7 @@ internal abstract class KeyNode
     {
         if (_published > 0)
         {
-            _prefixes = NewArray<ulong>(_prefixes.Length);     // published nodes keep using the old array
+            _prefixes = new ulong[_prefixes.Length];           // published nodes keep using the old array
         }
 
         for (var i = 0; i < Count; i++)

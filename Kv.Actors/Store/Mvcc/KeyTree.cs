@@ -20,8 +20,6 @@ internal sealed class KeyTree
 
     private readonly BranchNode[] _path = new BranchNode[MaxDepth];
     private readonly int[] _at = new int[MaxDepth];
-    private readonly BlankNodes<LeafNode> _leaves;
-    private readonly BlankNodes<BranchNode> _branches;
     private int _depth;
     private long _stamp = 1;
     private LeafNode _leaf;
@@ -29,11 +27,8 @@ internal sealed class KeyTree
     private bool _found;
 
     /// <summary>Creates an empty tree.</summary>
-    /// <param name="leavesAtOnce">The maximum number of leaves, and of branches, to allocate at a time.</param>
-    public KeyTree(int leavesAtOnce = 1024)
+    public KeyTree()
     {
-        _leaves = new BlankNodes<LeafNode>(leavesAtOnce, static () => new LeafNode());
-        _branches = new BlankNodes<BranchNode>(leavesAtOnce, static () => new BranchNode());
         _leaf = new LeafNode(_stamp);
         Root = _leaf;
     }
@@ -202,16 +197,7 @@ internal sealed class KeyTree
             return node;
         }
 
-        if (node is BranchNode branch)
-        {
-            var blank = _branches.Take(Root);
-            blank.BecomeCopyOf(branch, _stamp);
-            return blank;
-        }
-
-        var copy = _leaves.Take(Root);
-        copy.BecomeCopyOf((LeafNode)node, _stamp);
-        return copy;
+        return node is BranchNode branch ? new BranchNode(branch, _stamp) : new LeafNode((LeafNode)node, _stamp);
     }
 
     /// <summary>Finds the node and index for a new entry, with the new right half if the node had to be split.</summary>

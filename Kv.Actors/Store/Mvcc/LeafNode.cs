@@ -29,8 +29,9 @@ internal sealed class LeafNode : KeyNode
         ResetPrefixes();
     }
 
-    /// <summary>Creates a blank leaf for <see cref="BecomeCopyOf(LeafNode, long)"/>.</summary>
-    internal LeafNode() => _slots = [];
+    /// <summary>Copies a published leaf, as the base class describes.</summary>
+    internal LeafNode(LeafNode original, long stamp)
+        : base(original, stamp) => (_slots, _dead) = (original._slots, original._dead);
 
     internal override int Live => Count - BitOperations.PopCount(_dead);
 
@@ -64,25 +65,12 @@ internal sealed class LeafNode : KeyNode
         _dead = (_dead & Below(index)) | (_dead >> 1 & ~Below(index));
     }
 
-    /// <summary>Makes this blank leaf a copy of <paramref name="original"/>, as the base class describes.</summary>
-    internal void BecomeCopyOf(LeafNode original, long stamp)
-    {
-        base.BecomeCopyOf(original, stamp);
-        (_slots, _dead) = (original._slots, original._dead);
-    }
-
     internal override KeyNode SplitAt(int index, long stamp)
     {
         var right = new LeafNode(stamp);
         right.Append(this, index);
-        right.PinsArrays = PinsArrays;
         if (right.Count > 0)
         {
-            if (PinsArrays)
-            {
-                right.Renew();
-            }
-
             _dead &= Below(index);
             Truncate(index);
         }
@@ -94,10 +82,11 @@ internal sealed class LeafNode : KeyNode
 
     protected override void MoveEntries(ReadOnlySpan<byte> places, int length)
     {
-        var slots = NewArray<object>(length);
+        var slots = new object[length];
+        Span<object> target = slots;                           // a store into an array would read the type of each slot
         for (var i = 0; i < places.Length; i++)
         {
-            slots[i] = _slots[places[i]];
+            target[i] = _slots[places[i]];
         }
 
         _slots = slots;

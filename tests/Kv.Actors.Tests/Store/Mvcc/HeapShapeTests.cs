@@ -19,6 +19,7 @@ namespace Kv.Actors.Tests.Mvcc;
 public sealed class HeapShapeTests
 {
     private const int Keys = 300_000, RequestBytes = 4000;
+    private const int MaxHoleBytesPerKey = 120;                // with the tree's arrays on the pinned object heap, there would be 150
     private const string ChildVariable = "KV_HEAP_SHAPE_CHILD";
 
     /// <summary>The default follows the processor's cache. With a large cache there are so few collections that the result depends on their timing.</summary>
@@ -26,11 +27,11 @@ public sealed class HeapShapeTests
 
     /// <summary>Each put into a large tree replaces a leaf in the old generation. The collector never moves the objects around such holes.</summary>
     [Fact]
-    public async Task Adjacent_leaves_leave_fewer_holes_in_memory()
+    public async Task Scattered_puts_leave_few_holes_in_memory()
     {
         if (Environment.GetEnvironmentVariable(ChildVariable) is null)
         {
-            var test = $"{typeof(HeapShapeTests).FullName}.{nameof(Adjacent_leaves_leave_fewer_holes_in_memory)}";
+            var test = $"{typeof(HeapShapeTests).FullName}.{nameof(Scattered_puts_leave_few_holes_in_memory)}";
             var child = await Command.RunAsync(
                 "dotnet", [typeof(HeapShapeTests).Assembly.Location, "-noColor", "-method", test],
                 variables: new Dictionary<string, string> { [ChildVariable] = "1", ["DOTNET_GCgen0size"] = YoungBytesInHex },
@@ -41,15 +42,13 @@ public sealed class HeapShapeTests
 
         // The collector would otherwise compact a heap with many holes at a moment of its own choice, and leave nothing to measure.
         GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
-        var together = HolesAfterPuts(1024);
-        var alone = HolesAfterPuts(1);
-        Assert.True(together * 3 < alone * 2, $"{together >> 10} KiB of holes, and {alone >> 10} KiB when each leaf is allocated with its put");
+        Assert.InRange(HolesAfterPuts() / Keys, 0, MaxHoleBytesPerKey);
     }
 
-    private static long HolesAfterPuts(int leavesAtOnce)
+    private static long HolesAfterPuts()
     {
-        GC.Collect(2, GCCollectionMode.Forced, blocking: true, compacting: true);      // removes the holes of the previous measurement
-        var tree = new KeyTree(leavesAtOnce);
+        GC.Collect(2, GCCollectionMode.Forced, blocking: true, compacting: true);      // removes the holes of the process's start
+        var tree = new KeyTree();
         for (var i = 1; i <= Keys; i++)
         {
             var key = new byte[16];
@@ -64,6 +63,9 @@ public sealed class HeapShapeTests
         GC.Collect(2, GCCollectionMode.Forced, blocking: false);
         Assert.True(SpinWait.SpinUntil(() => GC.GetGCMemoryInfo(GCKind.Background).Index > before, PatientTestKit.Patience));
         GC.KeepAlive(tree);
-        return GC.GetGCMemoryInfo(GCKind.Background).GenerationInfo[2].FragmentationAfterBytes;
+
+        const int Old = 2, Pinned = 4;
+        var generations = GC.GetGCMemoryInfo(GCKind.Background).GenerationInfo;
+        return generations[Old].FragmentationAfterBytes + generations[Pinned].FragmentationAfterBytes;
     }
 }
