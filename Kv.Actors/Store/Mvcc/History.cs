@@ -41,6 +41,9 @@ public readonly struct History
     /// <summary>Returns the revision of a change without creating an object for it.</summary>
     internal Revision RevisionAt(int index) => ChunkOf(index).RevisionAt((_start + index) & Mask);
 
+    /// <inheritdoc cref="HistoryChunk.CreatesOrDeletes"/>
+    internal bool CreatesOrDeletes(int index) => ChunkOf(index).CreatesOrDeletes((_start + index) & Mask);
+
     /// <summary>Position of the change with a <see cref="HistoryLog"/>'s number. It is negative, but valid, for one that is only retained.</summary>
     internal int IndexOfNumber(uint number) => unchecked((int)(number - _firstNumber)) - _start;
 

@@ -25,6 +25,7 @@ internal sealed class HistoryChunk
 
     private readonly object[] _entries = new object[Length];   // a KeyVersion, or the key of a packed change
     private readonly ulong[] _hasRow = new ulong[Length / WordBits];
+    private readonly ulong[] _createsOrDeletes = new ulong[Length / WordBits];
     private List<int>? _waiting = [];                          // the changes to pack when the chunk is full; null from then on
     private PackedFields? _fields;
     private PackedPlaces? _places;
@@ -55,11 +56,15 @@ internal sealed class HistoryChunk
 
     public Revision RevisionAt(int index) => Volatile.Read(ref _entries[index]) is KeyVersion change ? change.Revision : _fields!.RevisionOf(RowOf(index));
 
+    /// <summary>Whether a change alters the number of live keys.</summary>
+    public bool CreatesOrDeletes(int index) => (_createsOrDeletes[index / WordBits] & BitOf(index)) != 0;
+
     /// <summary>Sets the next change.</summary>
     /// <param name="canBePacked">False for a change that stays an object, and needs no row.</param>
-    public void Add(int index, KeyVersion change, bool canBePacked)
+    public void Add(int index, KeyVersion change, bool canBePacked, bool createsOrDeletes)
     {
         _entries[index] = change;
+        _createsOrDeletes[index / WordBits] |= createsOrDeletes ? BitOf(index) : 0;
         _hasRow[index / WordBits] |= canBePacked && change.ValueLength <= MaxValueBytes ? BitOf(index) : 0;
         if (index == Length - 1)
         {

@@ -23,7 +23,9 @@ internal sealed class HistoryLog
     /// <param name="slot">The key's newest <see cref="KeySlot"/>, which stays as it is; null for a new key.</param>
     internal object Add(object? slot, KeyVersion change)
     {
-        var number = Append(change, canBePacked: slot is not null);
+        var wasLive = slot is not null && !KeySlot.Newest(slot).IsTombstone;
+        var isLive = !change.IsTombstone;
+        var number = Append(change, canBePacked: slot is not null, createsOrDeletes: wasLive != isLive);
         if (slot is not KeyHistory versions)
         {
             return slot is null ? change : new KeyHistory((KeyVersion)slot, change, number);
@@ -73,7 +75,7 @@ internal sealed class HistoryLog
         var end = Math.Min(_end, HistoryChunk.Length);
         for (var index = _retainedStart; index < end; index++)
         {
-            copy.Add(index, original.Unpack(index), canBePacked: false);
+            copy.Add(index, original.Unpack(index), canBePacked: false, original.CreatesOrDeletes(index));
         }
 
         _chunks[0] = copy;
@@ -82,7 +84,7 @@ internal sealed class HistoryLog
 
     private int PositionOf(uint number) => unchecked((int)(number - _firstNumber));
 
-    private uint Append(KeyVersion change, bool canBePacked)
+    private uint Append(KeyVersion change, bool canBePacked, bool createsOrDeletes)
     {
         var (chunk, index) = (_end >> HistoryChunk.Bits, _end & Mask);
         if (index == 0)
@@ -95,7 +97,7 @@ internal sealed class HistoryLog
             _chunks[chunk] = new HistoryChunk();
         }
 
-        _chunks[chunk].Add(index, change, canBePacked);
+        _chunks[chunk].Add(index, change, canBePacked, createsOrDeletes);
         Last = change.Revision;
         return unchecked(_firstNumber + (uint)_end++);
     }

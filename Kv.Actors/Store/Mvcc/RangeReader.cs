@@ -6,13 +6,13 @@ namespace Kv.Actors.Mvcc;
 /// <summary>Executes range queries on a tree.</summary>
 /// <remarks>
 /// At the newest revision a count is O(log n) and a limited list costs what it returns, forwards and backwards. The tree only counts currently
-/// live keys, so at an older revision a count also reads the later changes, or every key of the range if that is cheaper. Sorting by anything but
-/// the key, and bounds on revisions, fetch the whole range first. Source: docs/reference/semantics/kv.md §3.
+/// live keys, so at an older revision a count also reads the later creations and deletions, or every key of the range if that is cheaper.
+/// Sorting by anything but the key, and bounds on revisions, fetch the whole range first. Source: docs/reference/semantics/kv.md §3.
 /// </remarks>
 internal static class RangeReader
 {
-    /// <summary>About how many keys a scan visits in the time of one lookup.</summary>
-    private const int KeysPerLookup = 32;
+    /// <summary>About how many updates in the history are skipped in the time in which a scan visits one key.</summary>
+    private const int UpdatesPerKey = 16;
 
     /// <summary>Executes a query. <paramref name="history"/> has the tree's changes.</summary>
     internal static Outcome<RangeResult> Read(KeyNode root, long current, long compact, in RangeQuery query, in History history)
@@ -116,10 +116,9 @@ internal static class RangeReader
     private static long CountAt(KeyNode root, KeyRange range, long revision, in History history)
     {
         var live = CountLive(root, range);
-        var laterChanges = history.Count - history.IndexOf(revision + 1);
-        if (laterChanges <= live / KeysPerLookup)
+        if (GrowthSince(range, revision, history, maxKeys: live) is { } growth)
         {
-            return live - GrowthSince(root, range, revision, history);
+            return live - growth;
         }
 
         var count = 0L;
@@ -135,27 +134,27 @@ internal static class RangeReader
         return count;
     }
 
-    /// <summary>Returns by how many live keys a range has grown since a revision. O(log n) for each later change.</summary>
-    private static long GrowthSince(KeyNode root, KeyRange range, long revision, History changes)
+    /// <summary>Returns by how many live keys a range has grown since a revision; null if that costs more than a scan of some keys.</summary>
+    private static long? GrowthSince(KeyRange range, long revision, in History changes, long maxKeys)
     {
+        var first = changes.IndexOf(revision + 1);
+        var keysLeft = maxKeys - ((changes.Count - first) / UpdatesPerKey);
         var growth = 0L;
-        for (var i = changes.IndexOf(revision + 1); i < changes.Count; i++)
+        for (var i = first; i < changes.Count && keysLeft >= 0; i++)
         {
-            var change = changes[i];
-            if (!range.Contains(change.Key))
+            if (!changes.CreatesOrDeletes(i))
             {
                 continue;
             }
 
-            var slot = KeyTree.Find(root, change.Key)!;        // no compaction has reached this change
-            if (KeySlot.Newest(slot).Revision == change.Revision)
+            keysLeft--;
+            if (range.Contains(changes.KeyAt(i)))
             {
-                growth += change.IsTombstone ? 0 : 1;
-                growth -= KeySlot.LiveAt(slot, revision, changes) is null ? 0 : 1;
+                growth += changes[i].IsTombstone ? -1 : 1;
             }
         }
 
-        return growth;
+        return keysLeft >= 0 ? growth : null;
     }
 
     /// <summary>Counts the keys that <see cref="Read"/> visits for a query, including deleted ones. O(keys).</summary>
