@@ -20,6 +20,7 @@ internal sealed class CompactionRun(int stepRecords, TimeProvider clock, NodeMet
 
     private readonly List<Proposal> _waiting = [];
     private long _started;
+    private long _owedRecords;                                 // for the writes since the last step
 
     /// <summary>Whether more steps remain.</summary>
     public bool IsRunning { get; private set; }
@@ -47,6 +48,7 @@ internal sealed class CompactionRun(int stepRecords, TimeProvider clock, NodeMet
     {
         var (started, before) = (clock.GetTimestamp(), store.Stats.Records);
         IsRunning = store.CompactStep(stepRecords);
+        _owedRecords = 0;
         publish();
         metrics.CompactedKeys.Add(before - store.Stats.Records);
         metrics.CompactionPause.Record(clock.GetElapsedTime(started).TotalMilliseconds);
@@ -60,12 +62,19 @@ internal sealed class CompactionRun(int stepRecords, TimeProvider clock, NodeMet
         return IsRunning;
     }
 
-    /// <summary>Does work in proportion to a write, whatever the pause between steps. The next step reports the end if this reaches it.</summary>
+    /// <summary>Does work in proportion to the writes, if the steps alone are too slow. The next step reports the end if this reaches it.</summary>
     /// <param name="newVersions">The number of versions that the write has added.</param>
     public void KeepAhead(MvccStore store, long newVersions)
     {
+        _owedRecords += newVersions * RecordsPerNewVersion;
+        if (_owedRecords < Math.Min(stepRecords, MvccStore.DefaultCompactBudget))
+        {
+            return;
+        }
+
         var before = store.Stats.Records;
-        var records = Math.Min(newVersions * RecordsPerNewVersion, int.MaxValue);
+        var records = Math.Min(_owedRecords, int.MaxValue);
+        _owedRecords = 0;
         store.CompactStep((int)records);
         metrics.CompactedKeys.Add(before - store.Stats.Records);
     }

@@ -10,6 +10,9 @@ public static class LowPriority
 {
     private const int ThisThread = 0, Nice = 10;               // about a tenth of the CPU share of a thread with normal priority
 
+    /// <summary>Lets other threads go first, if any wait for this processor. It is for long work on a thread that must keep its priority.</summary>
+    internal static void Yield() => Thread.Yield();
+
     /// <summary>Lowers the priority of the calling thread permanently, on Linux, where .NET's own priorities have no effect.</summary>
     public static void Enter()
     {

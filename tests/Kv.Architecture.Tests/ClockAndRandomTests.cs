@@ -27,7 +27,8 @@ public partial class ClockAndRandomTests
         ["Kv.Persistence/Threading/BackgroundExecutor.cs"] =
             (["ThreadPool"], "the one place where pool tasks are started, so that a simulation can take it over"),
         ["Kv.Persistence/GarbageCollection/FullCollection.cs"] = (["Thread"], "finds the collector's thread among those of the process"),
-        ["Kv.Persistence/Threading/ThreadUsage.cs"] = (["Thread"], "the one place where a thread yields its processor, so that a test can take it over"),
+        ["Kv.Persistence/Threading/ThreadUsage.cs"] = (["Thread"], "an obsolete method that yields the processor"),
+        ["Kv.Persistence/Threading/LowPriority.cs"] = (["Thread"], "yields the processor, which changes no result"),
         ["Kv.Persistence/Threading/KeptThreads.cs"] = (["Thread"], "the threads of long pieces of work, which the executor above hands out"),
         ["Kv.Persistence/Wal/WalWriter.cs"] = (["Thread"], "the log's own thread: a sync blocks it and nobody else"),
         ["Kv.Persistence/Wal/WalHousekeeper.cs"] = (["Thread"], "zeroes the next segment behind the writer's back, at low priority"),

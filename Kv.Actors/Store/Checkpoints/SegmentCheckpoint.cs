@@ -238,7 +238,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         var isShort = cutsIntoReserve || _previous.LacksRoom || store.Room.HasFailed;
         var freeBesideManifests = space.FreeBytes - (2 * store.ManifestBytes);
         var room = Math.Min(LogReserve.Available(space), freeBesideManifests) - _requiredBytes;
-        _plan = RewritePlan.For(store.Planner, kept, addedBytes, room, isShort);
+        _plan = RewritePlan.For(store.Planner, isShort ? kept : OutsideCompaction(kept), addedBytes, room, isShort);
         foreach (var position in _plan.Chosen)
         {
             chosen[position] = true;
@@ -246,6 +246,11 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
 
         return chosen;
     }
+
+    /// <summary>Returns the segments before those that a compaction is emptying. A rewrite of those would copy records that are about to die.</summary>
+    private List<SegmentInfo> OutsideCompaction(List<SegmentInfo> segments) => _kv.FinishedCompactRevision == _kv.CompactRevision
+        ? segments
+        : [.. segments.TakeWhile(segment => segment.First.Main <= _kv.FinishedCompactRevision)];
 
     /// <summary>Finds the store's records that are in a segment: through its index, or by a scan of the store if that is damaged.</summary>
     private IEnumerable<KeyVersion> LiveRecords(SegmentInfo segment)

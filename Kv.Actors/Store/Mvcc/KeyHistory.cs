@@ -41,6 +41,9 @@ internal sealed class KeyHistory
     /// <summary>The number of the newest version in the <see cref="HistoryLog"/>.</summary>
     internal uint NewestNumber { get; }
 
+    /// <summary>The number of the version after the oldest.</summary>
+    internal uint SecondNumber => Count == 2 ? NewestNumber : _between[0];
+
     internal KeyVersion Get(int index, in History history)
     {
         if (index == Count - 1)

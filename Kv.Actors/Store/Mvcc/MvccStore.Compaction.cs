@@ -25,7 +25,7 @@ public sealed partial class MvccStore
 
     /// <summary>Records a compaction: reads below <paramref name="revision"/> fail from here on. O(log n).</summary>
     /// <remarks>
-    /// <see cref="CompactStep"/> removes the superseded versions. It visits only the keys changed since the last compaction, because no other key can have any.
+    /// <see cref="CompactStep"/> removes the superseded versions. Only the keys changed since the last compaction can have any.
     /// <code>
     ///  compacted at 6       key   versions                    left
     ///                       a     put 2, put 5, put 9         put 5, put 9
@@ -47,7 +47,10 @@ public sealed partial class MvccStore
         }
         // The previous compaction's own revision is visited again, because tombstones exactly at it were kept.
         var history = _history.View;
-        _jobs.Enqueue(new CompactJob(history, history.IndexOf(_compact), history.IndexOf(revision + 1), revision));
+        var start = history.IndexOf(_compact);
+        var end = history.IndexOf(revision + 1);
+        var scans = CompactJob.IsScanCheaper(_tree.Root, _records, end - start);
+        _jobs.Enqueue(new CompactJob(history, start, end, revision, scans));
         _compact = revision;
         _history.HideChunksBelow(revision);                    // the rest stays until the job ends, for readers that keep up (ChangeReader)
         _changed = true;
@@ -69,12 +72,13 @@ public sealed partial class MvccStore
     {
         while (records > 0 && _jobs.TryPeek(out var job))
         {
-            while (records > 0 && job.Next < job.End)
+            while (records > 0 && !job.IsDone)
             {
-                records -= 1 + Trim(job.History.KeyAt(job.Next++), job.Revision);
+                var removed = job.TakeKey(_tree.Root) is { } key ? Trim(key, job.Revision) : 0;
+                records -= 1 + removed;
             }
 
-            if (job.Next == job.End)
+            if (job.IsDone)
             {
                 _jobs.Dequeue();
                 DropHistoryBelow(job.Revision);
@@ -186,15 +190,4 @@ public sealed partial class MvccStore
 
     /// <summary>Whether the newest version at or below a compaction's revision outlives it.</summary>
     internal static bool IsKept(KeyVersion newest, long revision) => !newest.IsTombstone || newest.ModRevision >= revision;
-
-    private sealed class CompactJob(History history, int next, int end, long revision)
-    {
-        public History History => history;
-
-        public int Next { get; set; } = next;
-
-        public int End => end;
-
-        public long Revision => revision;
-    }
 }

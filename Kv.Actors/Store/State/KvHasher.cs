@@ -1,6 +1,7 @@
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Persistence.Io;
+using Kv.Persistence.Threading;
 
 namespace Kv.Actors.State;
 
@@ -13,6 +14,9 @@ public readonly record struct KvHash(uint Hash, long CompactRevision, long HashR
 /// <summary>Computes the hashes that members compare: equal at equal revision and compact revision, and the same as etcd's.</summary>
 public static class KvHasher
 {
+    /// <summary>A compaction's hash takes seconds in a large store, and no client waits for it. So it leaves busy processors to the writes.</summary>
+    private const int RecordsPerYield = 512;
+
     /// <summary>Hashes the records up to a revision, on the caller's thread. O(records), and a sort of those below the compact revision.</summary>
     /// <remarks>
     /// CRC-32C over the bucket name <c>key</c>, then over the key and value of each record in revision order. Three kinds of record are excluded: those that a
@@ -55,7 +59,7 @@ public static class KvHasher
     public static KvHash HashCompaction(MvccRoot before, long revision)
     {
         ArgumentNullException.ThrowIfNull(before);
-        return Hash(before, revision, before.AnyLiveAt(revision) || HasDeleteAt(before.History, revision));
+        return Hash(before, revision, before.AnyLiveAt(revision) || HasDeleteAt(before.History, revision), isBackground: true);
     }
 
     private static bool HasDeleteAt(History history, long revision)
@@ -71,25 +75,39 @@ public static class KvHasher
         return false;
     }
 
-    private static KvHash Hash(MvccRoot root, long at, bool onlyLive)
+    private static KvHash Hash(MvccRoot root, long at, bool onlyLive, bool isBackground = false)
     {
         var crc = Crc32C.Compute("key"u8);
         var buffer = new byte[512];
+        var count = 0;
+        foreach (var record in HashedRecords(root, at, onlyLive))
+        {
+            crc = Feed(crc, record, ref buffer);
+            count++;
+            if (isBackground && count % RecordsPerYield == 0)
+            {
+                LowPriority.Yield();
+            }
+        }
+
+        return new KvHash(crc, root.CompactRevision, at);
+    }
+
+    private static IEnumerable<KeyVersion> HashedRecords(MvccRoot root, long at, bool onlyLive)
+    {
         foreach (var record in root.CompactedRecords(onlyLive ? at : null))
         {
             if (record.ModRevision <= at && !(record.IsTombstone && record.ModRevision == root.CompactRevision))
             {
-                crc = Feed(crc, record, ref buffer);
+                yield return record;
             }
         }
 
         var history = root.History;
         for (var i = history.IndexOf(root.CompactRevision + 1); i < history.Count && history.RevisionAt(i).Main <= at; i++)
         {
-            crc = Feed(crc, history[i], ref buffer);
+            yield return history[i];
         }
-
-        return new KvHash(crc, root.CompactRevision, at);
     }
 
     private static uint Feed(uint crc, KeyVersion record, ref byte[] buffer)
