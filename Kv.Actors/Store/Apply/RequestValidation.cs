@@ -108,7 +108,7 @@ public static class RequestValidation
             return error;
         }
 
-        return Modifications.Collect(request.Success) is null || Modifications.Collect(request.Failure) is null ? KvError.DuplicateKey : KvError.None;
+        return ModifiesTwice(request.Success) || ModifiesTwice(request.Failure) ? KvError.DuplicateKey : KvError.None;
     }
 
     /// <summary>Whether every operation of both branches is a range, as in an empty transaction: it is not replicated then.</summary>
@@ -153,6 +153,12 @@ public static class RequestValidation
         }
 
         return cost;
+    }
+
+    private static bool ModifiesTwice(RepeatedField<RequestOp> ops)
+    {
+        var isTrivial = ops is [] or [{ RequestTxn: null }];
+        return !isTrivial && Modifications.Collect(ops) is null;
     }
 
     private static bool AreRanges(RepeatedField<RequestOp> ops)
