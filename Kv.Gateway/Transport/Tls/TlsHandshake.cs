@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
@@ -57,6 +58,7 @@ internal sealed class TlsHandshake(
             connection.Features.Set(client);
             using var buffers = connection.Features.Get<ClientAccount>() is { } account ? new TlsBuffers(account) : null;
             encrypted.Buffers = buffers;
+            encrypted.GathersRecords = true;
             var secure = new StreamTransport(stream);
             connection.Transport = secure;
             try
@@ -156,23 +158,29 @@ internal sealed class TlsHandshake(
     /// <summary>Adapts a stream to the pipes that Kestrel reads and writes.</summary>
     private sealed class StreamTransport(Stream stream) : IDuplexPipe
     {
+        /// <summary>The size of a full TLS record. Each buffer of the output becomes one record.</summary>
         private const int BufferBytes = 16 * 1024;
 
         /// <summary>With reads of zero bytes, an idle connection holds no buffer.</summary>
         public PipeReader Input { get; } =
             PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true, useZeroByteReads: true));
 
-        public PipeWriter Output { get; } = PipeWriter.Create(stream, new StreamPipeWriterOptions(leaveOpen: true));
+        public PipeWriter Output { get; } = PipeWriter.Create(stream, new StreamPipeWriterOptions(minimumBufferSize: BufferBytes, leaveOpen: true));
     }
 
     /// <summary>Adapts one of Kestrel's connections to a stream.</summary>
     private sealed class DuplexStream(IDuplexPipe pipe) : SequentialStream
     {
+        private const int MaxGatheredBytes = 64 * 1024;
+
         private readonly Stream _input = pipe.Input.AsStream(leaveOpen: true);
         private readonly Stream _output = pipe.Output.AsStream(leaveOpen: true);
 
         /// <summary>Null during the handshake, and for connections outside the memory account.</summary>
         public TlsBuffers? Buffers { get; set; }
+
+        /// <summary>Whether records wait for a flush, so that several share one system call.</summary>
+        public bool GathersRecords { get; set; }
 
         public override bool CanRead => true;
 
@@ -189,7 +197,14 @@ internal sealed class TlsHandshake(
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
         {
             Buffers?.Sent(buffer.Length);
-            return _output.WriteAsync(buffer, cancellationToken);
+            var gathers = GathersRecords && pipe.Output.CanGetUnflushedBytes && pipe.Output.UnflushedBytes + buffer.Length < MaxGatheredBytes;
+            if (!gathers)
+            {
+                return _output.WriteAsync(buffer, cancellationToken);
+            }
+
+            pipe.Output.Write(buffer.Span);
+            return ValueTask.CompletedTask;
         }
 
         public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
