@@ -39,8 +39,9 @@ internal static class GatewayHost
         var memory = protocols.Context.Memory;
         var dispatcher = new Http2Dispatcher(protocols.Etcd.Server, log) { Pipeline = pipeline };
         var connections = new ConnectionLimit(() => node().Memory, memory, log, TimeProvider.System);
-        listeners.ForEach(new ListenerBinder(kestrel, tls, memory, connections, Http2Server(options, memory, dispatcher)).Add);
-        var sockets = CreateSocketFactory(options, open ?? Task.CompletedTask, log, libraries);
+        open ??= Task.CompletedTask;
+        listeners.ForEach(new ListenerBinder(kestrel, tls, memory, connections, Http2Server(options, memory, dispatcher, node, open)).Add);
+        var sockets = CreateSocketFactory(options, open, log, libraries);
         return new GatewayServer(new KestrelServer(Options.Create(kestrel), sockets, libraries), pipeline, protocols, stopping);
     }
 
@@ -99,8 +100,10 @@ internal static class GatewayHost
     }
 
     /// <summary>Returns the middleware for HTTP/2 connections: the built-in server, or Kestrel's with <c>--grpc-server=aspnetcore</c>.</summary>
-    private static Func<ConnectionDelegate, ConnectionDelegate> Http2Server(KvServerOptions options, ResponseMemory memory, Http2Dispatcher dispatcher)
+    private static Func<ConnectionDelegate, ConnectionDelegate> Http2Server(
+        KvServerOptions options, ResponseMemory memory, Http2Dispatcher dispatcher, Func<KvNode> node, Task open)
     {
+        const int ManyWaitingWrites = 16;
         if (options.UseAspNetCoreGrpc)
         {
             return KestrelHttp2.Use;
@@ -110,6 +113,8 @@ internal static class GatewayHost
         var limits = new Http2ConnectionLimits(streams, options.KeepAliveMinTime, options.KeepAliveInterval, options.KeepAliveTimeout, memory)
         {
             TryQueueHere = AfterTurns.TryQueue,
+            IsServerBusy = () => open.IsCompletedSuccessfully && node().WaitingProposals >= ManyWaitingWrites,
+            IsServerBacklogged = () => open.IsCompletedSuccessfully && node().Gate.IsBacklogged,
         };
         return _ => connection => new Http2Connection(connection, dispatcher, limits, TimeProvider.System).RunAsync();
     }

@@ -23,10 +23,13 @@ internal sealed partial class Http2Connection
     /// <summary>A client that is behind and has this many open requests gets no more, because each waiting request costs time and memory.</summary>
     private const int MaxRequestsBehind = 1000;
 
+    /// <summary>A client with this many open requests waits while the server has a backlog.</summary>
+    private const int ManyRequests = 256;
+
     /// <summary>Timeout for sending a connection's last frames.</summary>
     private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Time between two checks of <see cref="ClientMemory.IsBusy"/>.</summary>
+    /// <summary>Time between two checks of <see cref="IsBusy"/>.</summary>
     private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(10);
 
     private readonly ConnectionContext _connection;
@@ -51,7 +54,7 @@ internal sealed partial class Http2Connection
         (_connection, _application, _limits, _clock) = (connection, application, limits, clock);
         _input = connection.Transport.Input;
         Memory = ClientMemory.Of(connection, limits.Memory, clock);
-        Output = new Http2Output(connection.Transport.Output, Memory, limits.TryQueueHere);
+        Output = new Http2Output(connection.Transport.Output, Memory, limits);
         _block = new HeaderBlockReader(Memory, application.KnownFields);
         _pings = new PingLimit(limits.PingMinTime);
         _keepAlive = new KeepAlive(limits.KeepAliveInterval, limits.KeepAliveTimeout, clock);
@@ -84,6 +87,9 @@ internal sealed partial class Http2Connection
 
     /// <summary>Whether so much output is unsent that reading further requests must pause.</summary>
     private bool IsBackedUp => Output.ReadyBytes > MaxReadyBytes;
+
+    /// <summary>Whether further requests must wait until some of the running ones have ended.</summary>
+    private bool IsBusy => Memory.IsBusy || (Output.Requests >= ManyRequests && _limits.IsServerBacklogged());
 
     /// <summary>Serves the connection until the client disconnects or violates the protocol, or until the server is stopping and no request is left.</summary>
     public async Task RunAsync()
@@ -191,7 +197,7 @@ internal sealed partial class Http2Connection
         Output.ReadingThread = Environment.CurrentManagedThreadId;
         try
         {
-            while (!IsBackedUp && !Memory.IsBusy)
+            while (!IsBackedUp && !IsBusy)
             {
                 if (_state == ConnectionState.Over || !TryProcessFrame(ref buffer))
                 {
@@ -271,13 +277,18 @@ internal sealed partial class Http2Connection
         Output.Flush();
     }
 
-    /// <summary>Called about once a second. Disconnects a stalled client while memory is short, and runs the keep-alive check.</summary>
+    /// <summary>Called about once a second. Disconnects a stalled client while memory is short, and sends the pings and answers that are due.</summary>
     private void CheckTimeouts()
     {
         if (Memory.HasStalled())
         {
             _connection.Abort(ClientMemory.Stall);
             return;
+        }
+
+        if (Output.AnswerProbe())
+        {
+            Output.Flush();
         }
 
         switch (_keepAlive.Check())

@@ -40,7 +40,7 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
                 ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
             }
         }
-        else if (tryQueueHere?.Invoke(this) != true)           // if several flushes are queued, the first sends everything
+        else if (limits.TryQueueHere?.Invoke(this) != true)    // if several flushes are queued, the first sends everything
         {
             Flush();
         }
@@ -92,6 +92,11 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
                 }
 
                 CompleteDrained();
+                if (_hasLongOutput && Thread.CurrentThread.IsThreadPoolThread && limits.IsServerBusy())
+                {
+                    Thread.Yield();                            // returns at once if no other thread waits for this processor
+                }
+
                 if (_hasLongOutput && (!Thread.CurrentThread.IsThreadPoolThread || ThreadPool.PendingWorkItemCount > 0))
                 {
                     await Task.Yield();                        // lets other connections run, and returns an actor's thread to its actors
@@ -180,6 +185,7 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
         output.Write(head);
         _hasSent = true;
         waiting.MoveTo(output, bytes);
+        Probe.Sent(bytes);
         Count(stream);
         memory.Take(bytes);
         _sendWindow -= bytes;

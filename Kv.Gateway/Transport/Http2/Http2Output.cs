@@ -13,8 +13,7 @@ namespace Kv.Gateway.Http2;
 /// </code>
 /// </remarks>
 /// <param name="memory">Accounts for the queued data.</param>
-/// <param name="tryQueueHere">Queues a flush on the calling non-pool thread; null if there are no such threads.</param>
-internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory, Predicate<IThreadPoolWorkItem>? tryQueueHere)
+internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory, Http2ConnectionLimits limits)
 {
     /// <summary>With this many bytes of ready frames, the client or its network is slow, and further data is queued on its stream.</summary>
     private const int ReadyHighWaterBytes = 64 * 1024;
@@ -37,6 +36,8 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
 
     /// <summary>Id of the thread that is processing the connection's input and will flush afterwards; 0 while the reader waits.</summary>
     public int ReadingThread { get; set; }
+
+    private BandwidthProbe Probe => field ??= new BandwidthProbe(_frames);
 
     /// <summary>Sends a whole response: headers, data, trailers.</summary>
     public void SendAll(Http2Stream stream, ReadOnlySpan<byte> headers, DataWriter data, ReadOnlyMemory<byte> trailers)
@@ -172,10 +173,27 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
     {
         lock (_gate)
         {
-            _frames.Write(FrameType.Ping, FrameFlags.Ack, 0, payload);
+            if (payload.SequenceEqual(BandwidthProbe.Payload))
+            {
+                Probe.Received();
+            }
+            else
+            {
+                _frames.Write(FrameType.Ping, FrameFlags.Ack, 0, payload);
+            }
+
             var hasSent = _hasSent;
             _hasSent = false;
             return hasSent;
+        }
+    }
+
+    /// <summary>Answers a delayed <see cref="BandwidthProbe"/> with the next flush; false if there is none.</summary>
+    public bool AnswerProbe()
+    {
+        lock (_gate)
+        {
+            return Probe.Acknowledge();
         }
     }
 
@@ -221,6 +239,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         if (data.IsShort && bytes <= Math.Min(stream.SendWindow, _sendWindow) && stream.Waiting is not { Length: > 0 } && _frames.Length < ReadyHighWaterBytes)
         {
             _frames.Write(FrameType.Data, FrameFlags.None, stream.Id, data.Short);
+            Probe.Sent(bytes);
             _hasSent = true;
             stream.SendWindow -= bytes;
             _sendWindow -= bytes;

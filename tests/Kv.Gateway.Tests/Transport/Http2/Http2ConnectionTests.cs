@@ -28,6 +28,7 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
     private readonly DefaultConnectionContext _connection;
     private readonly Http2Connection _server;
     private readonly Task _running;
+    private volatile bool _isBacklogged;
 
     public Http2ConnectionTests()
         : this(unreadBytes: 0, memoryBytes: 500_000)
@@ -44,7 +45,10 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
         _connection = new DefaultConnectionContext("test", new Duplex(_toServer.Reader, _toClient.Writer), new Duplex(_toClient.Reader, _toServer.Writer));
         _connection.Features.Set<IConnectionLifetimeNotificationFeature>(_closing);
         _connection.Features.Set<IConnectionHeartbeatFeature>(_heart);
-        var limits = new Http2ConnectionLimits(maxStreams, TimeSpan.FromSeconds(5), TimeSpan.FromHours(2), TimeSpan.FromSeconds(20), _memory);
+        var limits = new Http2ConnectionLimits(maxStreams, TimeSpan.FromSeconds(5), TimeSpan.FromHours(2), TimeSpan.FromSeconds(20), _memory)
+        {
+            IsServerBacklogged = () => _isBacklogged,
+        };
         _server = new Http2Connection(_connection, _application, limits, _clock);
         _running = _server.RunAsync();
     }
@@ -206,6 +210,57 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
             await SendAsync([.. Frame(WindowUpdate, 0, 101, Number(1_000)), .. Frame(WindowUpdate, 0, 0, Number(1_000)), .. Frame(Ping, 0, 0, new byte[8])]);
             Assert.Contains("data 101 1000", await UntilAsync("data 101 1000"), StringComparison.Ordinal);
         }
+    }
+
+    [Fact]
+    public async Task A_client_with_many_open_requests_waits_until_the_backlog_is_gone()
+    {
+        await using var client = new Http2ConnectionTests(unreadBytes: 0, memoryBytes: 500_000, maxStreams: 1000) { _isBacklogged = true };
+        var unfinished = Enumerable.Range(1, 300).SelectMany(static number => Frame(Headers, EndHeaders, (2 * number) + 1, _post));
+
+        await client.SendAsync([.. _preface, .. Request(1, 10), .. unfinished]);
+        await client.UntilAsync("headers 1 end");
+        Assert.Equal(256, client._server.Output.Requests);
+
+        client._isBacklogged = false;
+        await Eventually.HoldsAsync(() =>
+        {
+            client._clock.Advance(TimeSpan.FromMilliseconds(10));
+            return client._server.Output.Requests == 300;
+        });
+    }
+
+    [Fact]
+    public async Task A_bandwidth_probe_is_answered_once_enough_data_was_sent()
+    {
+        await SendAsync([.. _preface, .. Frame(Ping, 0, 0, BandwidthProbe.Payload), .. Request(1, BandwidthProbe.EnoughBytes - 1)]);
+        Assert.DoesNotContain("ping", await UntilAsync("headers 1 end"), StringComparison.Ordinal);
+
+        await SendAsync(Request(3, 1));
+        Assert.Equal("headers 3, data 3 1, ping ack, headers 3 end", await UntilAsync("headers 3 end"));
+    }
+
+    [Fact]
+    public async Task A_bandwidth_probe_is_answered_at_once_during_a_large_response()
+    {
+        await SendAsync([.. _preface, .. Request(1, 500_000)]);
+        await UntilAsync("data 1 16383");                      // the window is used up
+
+        await SendAsync(Frame(Ping, 0, 0, BandwidthProbe.Payload));
+
+        Assert.Equal("ping ack", await NextAsync());
+    }
+
+    [Fact]
+    public async Task Each_bandwidth_probe_is_answered_within_a_second()
+    {
+        var probe = Frame(Ping, 0, 0, BandwidthProbe.Payload);
+        await SendAsync([.. _preface, .. probe, .. probe, .. Request(1, 10)]);
+        Assert.Equal($"{Begun}, ping ack, headers 1, data 1 10, headers 1 end", await UntilAsync("headers 1 end"));
+
+        _heart.Beat(_clock, TimeSpan.FromSeconds(1));
+
+        Assert.Equal("ping ack", await NextAsync());
     }
 
     /// <summary>RFC 9113, section 6.8.</summary>
