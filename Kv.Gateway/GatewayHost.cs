@@ -114,7 +114,6 @@ internal static class GatewayHost
         {
             TryQueueHere = AfterTurns.TryQueue,
             IsServerBusy = () => open.IsCompletedSuccessfully && node().WaitingProposals >= ManyWaitingWrites,
-            IsServerBacklogged = () => open.IsCompletedSuccessfully && node().Gate.IsBacklogged,
         };
         return _ => connection => new Http2Connection(connection, dispatcher, limits, TimeProvider.System).RunAsync();
     }

@@ -23,9 +23,6 @@ namespace Kv.Actors.Admission;
 /// </remarks>
 internal sealed partial class RequestGate
 {
-    /// <summary>A tenth of the unapplied entries at which writes are refused.</summary>
-    private const long BacklogEntries = Limits.MaxApplyGap / 10;
-
     private readonly NodeSetup _setup;
     private readonly PublishedState _published;
     private readonly LinearizableReader _reads;
@@ -58,9 +55,6 @@ internal sealed partial class RequestGate
     public TenantQuotas Quotas { get; } = new();
 
     private StoreRoot Root => _published.Current;
-
-    /// <summary>Whether this member's writes arrive faster than its store applies them. A slow disk or a lost majority does not count.</summary>
-    public bool IsBacklogged => _setup.Member.Waiting.Count >= 2 * BacklogEntries && UnappliedEntries >= BacklogEntries;
 
     private long UnappliedEntries => Math.Max(0, (long)_setup.Member.Status.CommitIndex - (long)_setup.Member.Status.AppliedIndex);
 

@@ -23,13 +23,10 @@ internal sealed partial class Http2Connection
     /// <summary>A client that is behind and has this many open requests gets no more, because each waiting request costs time and memory.</summary>
     private const int MaxRequestsBehind = 1000;
 
-    /// <summary>A client with this many open requests waits while the server has a backlog.</summary>
-    private const int ManyRequests = 256;
-
     /// <summary>Timeout for sending a connection's last frames.</summary>
     private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Time between two checks of <see cref="IsBusy"/>.</summary>
+    /// <summary>Time between two checks of <see cref="ClientMemory.IsBusy"/>.</summary>
     private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(10);
 
     private readonly ConnectionContext _connection;
@@ -87,9 +84,6 @@ internal sealed partial class Http2Connection
 
     /// <summary>Whether so much output is unsent that reading further requests must pause.</summary>
     private bool IsBackedUp => Output.ReadyBytes > MaxReadyBytes;
-
-    /// <summary>Whether further requests must wait until some of the running ones have ended.</summary>
-    private bool IsBusy => Memory.IsBusy || (Output.Requests >= ManyRequests && _limits.IsServerBacklogged());
 
     /// <summary>Serves the connection until the client disconnects or violates the protocol, or until the server is stopping and no request is left.</summary>
     public async Task RunAsync()
@@ -197,7 +191,7 @@ internal sealed partial class Http2Connection
         Output.ReadingThread = Environment.CurrentManagedThreadId;
         try
         {
-            while (!IsBackedUp && !IsBusy)
+            while (!IsBackedUp && !Memory.IsBusy)
             {
                 if (_state == ConnectionState.Over || !TryProcessFrame(ref buffer))
                 {

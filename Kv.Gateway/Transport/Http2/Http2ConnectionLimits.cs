@@ -15,10 +15,6 @@ internal sealed record Http2ConnectionLimits(
     /// <summary>Whether other requests are queueing up, so that long responses should leave the processors to them.</summary>
     public Func<bool> IsServerBusy { get; init; } = static () => false;
 
-    /// <summary>Whether requests arrive faster than they are served. Connections with many open requests are then not read.</summary>
-    /// <remarks>A parsed request survives garbage collections while it waits, which slows the server down further. One in the socket costs no time.</remarks>
-    public Func<bool> IsServerBacklogged { get; init; } = static () => false;
-
     /// <summary>Receive windows of a stream and of the connection, in bytes.</summary>
     public const int StreamWindow = 512 * 1024, ConnectionWindow = 2 * 1024 * 1024;
 

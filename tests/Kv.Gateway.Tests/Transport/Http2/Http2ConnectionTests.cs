@@ -28,7 +28,6 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
     private readonly DefaultConnectionContext _connection;
     private readonly Http2Connection _server;
     private readonly Task _running;
-    private volatile bool _isBacklogged;
 
     public Http2ConnectionTests()
         : this(unreadBytes: 0, memoryBytes: 500_000)
@@ -45,10 +44,7 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
         _connection = new DefaultConnectionContext("test", new Duplex(_toServer.Reader, _toClient.Writer), new Duplex(_toClient.Reader, _toServer.Writer));
         _connection.Features.Set<IConnectionLifetimeNotificationFeature>(_closing);
         _connection.Features.Set<IConnectionHeartbeatFeature>(_heart);
-        var limits = new Http2ConnectionLimits(maxStreams, TimeSpan.FromSeconds(5), TimeSpan.FromHours(2), TimeSpan.FromSeconds(20), _memory)
-        {
-            IsServerBacklogged = () => _isBacklogged,
-        };
+        var limits = new Http2ConnectionLimits(maxStreams, TimeSpan.FromSeconds(5), TimeSpan.FromHours(2), TimeSpan.FromSeconds(20), _memory);
         _server = new Http2Connection(_connection, _application, limits, _clock);
         _running = _server.RunAsync();
     }
@@ -210,24 +206,6 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
             await SendAsync([.. Frame(WindowUpdate, 0, 101, Number(1_000)), .. Frame(WindowUpdate, 0, 0, Number(1_000)), .. Frame(Ping, 0, 0, new byte[8])]);
             Assert.Contains("data 101 1000", await UntilAsync("data 101 1000"), StringComparison.Ordinal);
         }
-    }
-
-    [Fact]
-    public async Task A_client_with_many_open_requests_waits_until_the_backlog_is_gone()
-    {
-        await using var client = new Http2ConnectionTests(unreadBytes: 0, memoryBytes: 500_000, maxStreams: 1000) { _isBacklogged = true };
-        var unfinished = Enumerable.Range(1, 300).SelectMany(static number => Frame(Headers, EndHeaders, (2 * number) + 1, _post));
-
-        await client.SendAsync([.. _preface, .. Request(1, 10), .. unfinished]);
-        await client.UntilAsync("headers 1 end");
-        Assert.Equal(256, client._server.Output.Requests);
-
-        client._isBacklogged = false;
-        await Eventually.HoldsAsync(() =>
-        {
-            client._clock.Advance(TimeSpan.FromMilliseconds(10));
-            return client._server.Output.Requests == 300;
-        });
     }
 
     [Fact]
