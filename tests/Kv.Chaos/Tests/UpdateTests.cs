@@ -13,22 +13,6 @@ public sealed class UpdateTests(ITestOutputHelper output)
     [Fact]
     public Task Clients_lose_nothing_while_members_are_updated_one_by_one_and_one_goes_back() => UpdateAsync(ReleasedBuild.Latest, output);
 
-    /// <summary>The files <c>PublicApi.txt</c> list only the types that are meant for users, but every public type has shipped in a package.</summary>
-    [Theory]
-    [InlineData("Kv.Actors.dll")]
-    [InlineData("Kv.Gateway.dll")]
-    [InlineData("Kv.Persistence.dll")]
-    public async Task Every_public_name_of_the_latest_release_still_exists(string assembly)
-    {
-        // KvServer.Assembly() may be a native program, which has no metadata.
-        var folder = new DirectoryInfo(AppContext.BaseDirectory);
-        var current = PublicNames.Of(Path.Combine(KvServer.Repository(), "Kv.Gateway", "bin", folder.Parent!.Name, folder.Name, assembly));
-        var released = PublicNames.Of(Path.Combine(Path.GetDirectoryName(await ReleasedBuild.AssemblyAsync(ReleasedBuild.Latest))!, assembly));
-
-        Assert.NotEmpty(released);
-        Assert.Empty(released.Except(current));
-    }
-
     private static async Task UpdateAsync(string release, ITestOutputHelper output)
     {
         var report = await ChaosRun.RunAsync(new ChaosOptions

@@ -34,7 +34,7 @@ public static class ReleasedBuild
         return await BuildAsync(commit);
     }
 
-    /// <summary>Builds a project of this checkout against a release that does not contain it, and returns the path of its assembly.</summary>
+    /// <summary>Builds a project of a release, or of this checkout against a release that lacks it, and returns the path of its assembly.</summary>
     /// <param name="commit">The release.</param>
     /// <param name="project">The project's folder in the repository.</param>
     /// <exception cref="InvalidOperationException">The history does not go back that far, or the build failed.</exception>
