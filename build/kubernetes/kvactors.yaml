@@ -5,7 +5,7 @@ kind: StatefulSet
 metadata:
   name: kvactors
   labels: &labels { app.kubernetes.io/name: kvactors }
-  annotations: { kvactors/image: &image "kvactors:0.3.0" }      # THE IMAGE: change it here
+  annotations: { kvactors/image: &image "kvactors:0.4.0" }      # THE IMAGE: change it here
 spec:
   serviceName: kvactors
   replicas: 3                                                   # kubectl scale changes it: members join and leave one at a time
