@@ -35,7 +35,8 @@ public sealed class LatestReleaseUpdateTests : IAsyncDisposable
         await _members[0].RunAsync($"{AsTenant}; etcdctl lease keep-alive --once $(etcdctl get shop/lease --print-value-only)");
         var outside = await _members[0].RunAsync($"{AsTenant}; refused etcdctl put other/key value");
         Assert.Contains("permission denied", outside, StringComparison.Ordinal);
-        var aboveQuota = await _members[0].RunAsync($"{AsTenant}; printf %01200000d 0 | refused etcdctl put shop/large");
+        await _members[0].RunAsync($"{AsTenant}; printf %01200000d 0 | etcdctl put shop/large");      // the write that crosses a quota is accepted
+        var aboveQuota = await _members[0].RunAsync($"{AsTenant}; refused etcdctl put shop/more value");
         Assert.Contains("space exceeded", aboveQuota, StringComparison.Ordinal);
     }
 
