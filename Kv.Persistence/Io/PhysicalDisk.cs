@@ -388,9 +388,6 @@ public sealed class PhysicalDisk : IDisk
             {
                 _ = LinuxCalls.Advise(handle, offset + done, Math.Min(DefaultReadAheadBytes, bytes - done), WillNeed);
             }
-
-            // Wait for the first byte. Otherwise a list queues gigabytes at the disk, and the log's syncs wait behind them.
-            _ = LinuxCalls.ReadAt(handle, out _, count: 1, offset);
         }
 
         public void Allocate(long bytes)
