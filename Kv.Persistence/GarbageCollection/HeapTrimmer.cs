@@ -38,12 +38,16 @@ public sealed class HeapTrimmer : IDisposable
     /// <summary>A heap up to this size is compacted at the first poll. Most of it is garbage of the start, which an idle process never collects.</summary>
     private const long StartBytes = 16 << 20;
 
+    /// <summary>A process that allocates this much between two polls has collections of its own. More of them would take CPU time from its clients.</summary>
+    private const long BusyBytes = 128 << 20;
+
     private const int StablePolls = 3;
     private const int YoungCollections = 4;                    // per step, which gives twenty in five steps
     private readonly Heap _heap;
     private readonly ITimer _timer;
     private long _trimmed = SmallHeapBytes;                    // the size after the last trim, or any smaller size since
     private long _highest;
+    private long _allocated;                                   // until the last poll
     private int _stablePolls;
     private int _left;
     private bool _hasPolled;
@@ -67,7 +71,10 @@ public sealed class HeapTrimmer : IDisposable
                 static () => GC.GetTotalMemory(forceFullCollection: false),
                 static () => GC.Collect(1, GCCollectionMode.Forced, blocking: false),
                 FullCollection.Begin,
-                static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true)),
+                static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true))
+            {
+                Allocated = static () => GC.GetTotalAllocatedBytes(),
+            },
             clock);
 
     /// <inheritdoc/>
@@ -81,19 +88,21 @@ public sealed class HeapTrimmer : IDisposable
         }
 
         _hasPolled = true;
+        var allocatedBefore = _allocated;
+        _allocated = _heap.Allocated();
         if (_left > 0)
         {
             Step();
         }
         else
         {
-            Watch(_heap.Committed());
+            Watch(_heap.Committed(), isBusy: _allocated - allocatedBefore >= BusyBytes);
         }
 
         _timer.Change(_left > 0 ? StepInterval : PollInterval, Timeout.InfiniteTimeSpan);
     }
 
-    private void Watch(long bytes)
+    private void Watch(long bytes, bool isBusy)
     {
         _trimmed = Math.Max(SmallHeapBytes, Math.Min(_trimmed, bytes));
         if (bytes <= _trimmed + _trimmed / 4)
@@ -104,7 +113,7 @@ public sealed class HeapTrimmer : IDisposable
         {
             (_highest, _stablePolls) = (bytes, 0);                    // still growing
         }
-        else if (++_stablePolls == StablePolls)
+        else if (++_stablePolls >= StablePolls && !isBusy)
         {
             _left = Steps;
         }
@@ -138,5 +147,9 @@ public sealed class HeapTrimmer : IDisposable
     /// <param name="CollectYoung">Collects the young generations.</param>
     /// <param name="BeginFull">Starts a full background collection.</param>
     /// <param name="Compact">Runs a blocking, compacting full collection.</param>
-    public sealed record Heap(Func<long> Committed, Func<long> InUse, Action CollectYoung, Action BeginFull, Action Compact);
+    public sealed record Heap(Func<long> Committed, Func<long> InUse, Action CollectYoung, Action BeginFull, Action Compact)
+    {
+        /// <summary>Returns the total bytes allocated.</summary>
+        internal Func<long> Allocated { get; init; } = static () => 0;
+    }
 }

@@ -9,10 +9,11 @@ public sealed class HeapTrimmerTests : IDisposable
     private readonly FakeTimeProvider _clock = new();
     private readonly HeapTrimmer _trimmer;
     private long _committed = Small / 2, _inUse = HeapTrimmer.MovableBytes;
+    private long _allocated;
     private int _young, _full, _compacted;
 
     public HeapTrimmerTests() => _trimmer = new HeapTrimmer(
-        new HeapTrimmer.Heap(() => _committed, () => _inUse, () => _young++, () => _full++, () => _compacted++), _clock);
+        new HeapTrimmer.Heap(() => _committed, () => _inUse, () => _young++, () => _full++, () => _compacted++) { Allocated = () => _allocated }, _clock);
 
     public void Dispose() => _trimmer.Dispose();
 
@@ -56,6 +57,21 @@ public sealed class HeapTrimmerTests : IDisposable
         }
 
         Assert.Equal((0, 0), (_young, _full));
+    }
+
+    [Fact]
+    public void The_heap_is_not_trimmed_until_a_heavy_load_has_ended()
+    {
+        _committed = 20 * Small;
+        for (var i = 0; i < 60; i++)
+        {
+            _allocated += 200 << 20;
+            Pass(HeapTrimmer.StepInterval);
+        }
+
+        Assert.Equal((0, 0), (_young, _full));
+        Pass(TimeSpan.FromMinutes(1));
+        Assert.Equal(HeapTrimmer.Steps - 1, _full);
     }
 
     [Fact]
