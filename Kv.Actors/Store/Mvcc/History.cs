@@ -44,6 +44,20 @@ public readonly struct History
     /// <inheritdoc cref="HistoryChunk.CreatesOrDeletes"/>
     internal bool CreatesOrDeletes(int index) => ChunkOf(index).CreatesOrDeletes((_start + index) & Mask);
 
+    /// <summary>Counts the creations and deletions from a position on. Up to a chunk of later ones may be included. O(chunks).</summary>
+    internal int EstimateCreationsAndDeletions(int first)
+    {
+        var count = 0;
+        for (var index = first; index < Count;)
+        {
+            var inChunk = (_start + index) & Mask;
+            count += ChunkOf(index).CountCreationsAndDeletions(inChunk);
+            index += HistoryChunk.Length - inChunk;
+        }
+
+        return count;
+    }
+
     /// <summary>Position of the change with a <see cref="HistoryLog"/>'s number. It is negative, but valid, for one that is only retained.</summary>
     internal int IndexOfNumber(uint number) => unchecked((int)(number - _firstNumber)) - _start;
 

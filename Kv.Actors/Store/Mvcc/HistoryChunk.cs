@@ -59,6 +59,19 @@ internal sealed class HistoryChunk
     /// <summary>Whether a change alters the number of live keys.</summary>
     public bool CreatesOrDeletes(int index) => (_createsOrDeletes[index / WordBits] & BitOf(index)) != 0;
 
+    /// <summary>Counts such changes from an index on, including those that were added after the caller's root.</summary>
+    public int CountCreationsAndDeletions(int first)
+    {
+        var words = _createsOrDeletes.AsSpan(first / WordBits);
+        var count = BitOperations.PopCount(words[0] >> (first % WordBits));
+        foreach (var word in words[1..])
+        {
+            count += BitOperations.PopCount(word);
+        }
+
+        return count;
+    }
+
     /// <summary>Sets the next change.</summary>
     /// <param name="canBePacked">False for a change that stays an object, and needs no row.</param>
     public void Add(int index, KeyVersion change, bool canBePacked, bool createsOrDeletes)

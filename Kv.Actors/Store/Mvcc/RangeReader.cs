@@ -116,9 +116,11 @@ internal static class RangeReader
     private static long CountAt(KeyNode root, KeyRange range, long revision, in History history)
     {
         var live = CountLive(root, range);
-        if (GrowthSince(range, revision, history, maxKeys: live) is { } growth)
+        var firstLater = history.IndexOf(revision + 1);
+        var keysLeft = live - ((history.Count - firstLater) / UpdatesPerKey);
+        if (keysLeft >= 0 && history.EstimateCreationsAndDeletions(firstLater) <= keysLeft)
         {
-            return live - growth;
+            return live - GrowthFrom(firstLater, range, history);
         }
 
         var count = 0L;
@@ -134,27 +136,19 @@ internal static class RangeReader
         return count;
     }
 
-    /// <summary>Returns by how many live keys a range has grown since a revision; null if that costs more than a scan of some keys.</summary>
-    private static long? GrowthSince(KeyRange range, long revision, in History changes, long maxKeys)
+    /// <summary>Returns by how many live keys the changes from a position on have grown a range.</summary>
+    private static long GrowthFrom(int first, KeyRange range, in History changes)
     {
-        var first = changes.IndexOf(revision + 1);
-        var keysLeft = maxKeys - ((changes.Count - first) / UpdatesPerKey);
         var growth = 0L;
-        for (var i = first; i < changes.Count && keysLeft >= 0; i++)
+        for (var i = first; i < changes.Count; i++)
         {
-            if (!changes.CreatesOrDeletes(i))
-            {
-                continue;
-            }
-
-            keysLeft--;
-            if (range.Contains(changes.KeyAt(i)))
+            if (changes.CreatesOrDeletes(i) && range.Contains(changes.KeyAt(i)))
             {
                 growth += changes[i].IsTombstone ? -1 : 1;
             }
         }
 
-        return keysLeft >= 0 ? growth : null;
+        return growth;
     }
 
     /// <summary>Counts the keys that <see cref="Read"/> visits for a query, including deleted ones. O(keys).</summary>

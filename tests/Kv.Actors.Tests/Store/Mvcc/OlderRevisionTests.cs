@@ -49,6 +49,23 @@ public sealed class OlderRevisionTests
         Assert.Equal(ManyKeys, read);
     }
 
+    /// <summary>A count chooses between the history and a scan by this number, so that it never pays for both.</summary>
+    [Fact]
+    public void The_creations_after_each_position_are_counted_without_the_updates()
+    {
+        Put(1500);
+        Put(2500);
+        var history = _store.Root.History;
+        var expected = 0;
+        for (var first = history.Count - 1; first >= 0; first--)
+        {
+            expected += history[first].IsCreate ? 1 : 0;
+            Assert.Equal(expected, history.EstimateCreationsAndDeletions(first));
+        }
+
+        Assert.Equal(2500, expected);
+    }
+
     [Fact]
     public void A_count_is_the_same_as_when_its_revision_was_the_newest()
     {
