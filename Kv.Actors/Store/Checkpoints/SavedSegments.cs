@@ -44,7 +44,8 @@ internal sealed record SavedSegments(IReadOnlyList<SegmentInfo> Segments, Revisi
             return null;
         }
 
-        var step = Math.Max(MvccStore.MinRetainedRemovals, ((root.RemovalCount - RemovalCount) / MaxSteps) + 1);
+        var recordsWithRemoved = root.Stats.Records + (root.RemovalCount - RemovalCount);
+        var step = Math.Max(MvccStore.MinRetainedRemovals, (recordsWithRemoved / MaxSteps) + 1);
         var removed = new List<RemovedRecord>();
         List<SegmentInfo> left = [.. Segments];
         for (var from = RemovalCount; from < root.RemovalCount; from += step)
