@@ -52,6 +52,25 @@ public sealed class SegmentCheckpointTests
     }
 
     [Fact]
+    public void A_checkpoint_during_a_compaction_does_not_copy_records_that_are_about_to_die()
+    {
+        var member = Loaded(Plenty, keys: 9);
+        member.Put(9);
+        member.Save();
+        member.Apply(TestRequests.Compact(member.Machine.Store.CurrentRevision));
+        member.Apply(static machine => machine.Store.CompactStep(records: 12));
+        Assert.Equal(3 + 9, member.Root.Kv.Stats.Records);     // two thirds of the first segment are dead
+
+        member.Save();
+        Assert.Equal(0, member.Segments.RewrittenBytes);
+
+        member.Apply(static machine => machine.Store.CompactStep());
+        member.Idle();
+        Assert.InRange(member.SegmentBytesOnDisk, 9 * 400, 9 * 430);
+        member.AssertWhole();
+    }
+
+    [Fact]
     public void A_deleted_key_stays_deleted_when_its_tombstone_is_gone_and_its_put_is_still_in_a_segment()
     {
         var member = Loaded(Plenty);

@@ -42,6 +42,25 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         }
     }
 
+    /// <summary>The server gathers records of 16 KiB until it has 64 KiB. It must also send the rest.</summary>
+    [Theory]
+    [InlineData(16 * 1024)]
+    [InlineData(64 * 1024)]
+    [InlineData(1024 * 1024)]
+    public async Task A_response_that_ends_near_the_end_of_a_record_arrives_whole(int boundary)
+    {
+        using var channel = host.Connect(host.Known.Make("reader"));
+        var client = new Api.KV.KVClient(channel);
+        for (var length = boundary - 256; length <= boundary; length += 32)
+        {
+            var deadline = DateTime.UtcNow + ServiceHost.Patience;
+            var value = B($"{length}".PadLeft(length, 'v'));
+            await client.PutAsync(new PutRequest { Key = B("long"), Value = value }, deadline: deadline);
+            var response = await client.RangeAsync(new RangeRequest { Key = B("long") }, deadline: deadline);
+            Assert.Equal(value, Assert.Single(response.Kvs).Value);
+        }
+    }
+
     [Fact]
     public async Task A_port_with_two_urls_serves_with_tls_and_without()
     {
