@@ -59,7 +59,7 @@ public static class EtcdFlags
         };
 
         var compactionBatch = Yes("compaction-batch-limit", Count, Compaction, "kv.compaction.batch-limit",
-            "Number of revisions that compaction removes in one step, between two batches of writes. At least 1.");
+            "Number of records that compaction examines or removes in one step, between two batches of writes. At least 1.");
         var compactionSleep = Yes("compaction-sleep-interval", Duration, Compaction, "kv.compaction.sleep-interval",
             "Pause between two compaction steps.");
         var progress = Yes("watch-progress-notify-interval", Duration, Tuning, "kv.watch.progress-notify-interval",
