@@ -39,6 +39,9 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     /// <summary>Whether the client's next requests should not be read until some of its running requests have ended.</summary>
     public bool IsBusy => Volatile.Read(ref _running) > LeastShare && !HasRoomFor(0) && !IsBehind;
 
+    /// <summary>The present limit of all connections together.</summary>
+    public long SharedLimit => all.Limit;
+
     public bool HasUploads => Volatile.Read(ref _uploads) > 0;
 
     /// <summary>Whether the other connections hold half of <see cref="ResponseMemory.Excess"/> beyond the limit.</summary>

@@ -52,7 +52,11 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
             return TooLarge(maxBytes);
         }
 
-        var mayFinish = maxBytes == long.MaxValue && _held > 0 && memory?.IsVeryShort != true;     // it would otherwise be refused for its own size
+        var mayFinish = memory is { IsVeryShort: false } && IsLimitedByItself(bytes, memory.SharedLimit);
         return mayFinish || memory?.HasRoomFor(bytes - _held) != false ? null : NoRoom;
     }
+
+    /// <summary>Whether a lack of room is mainly due to this response. A retry would fail too, so it goes on until it is complete or too large.</summary>
+    private bool IsLimitedByItself(long bytes, long sharedLimit) =>
+        maxBytes == long.MaxValue ? _held > 0 : _held > sharedLimit / 2 && bytes <= sharedLimit;
 }

@@ -99,6 +99,35 @@ public sealed class ConsulLimitsTests
     }
 
     [Theory]
+    [InlineData(0, 413)]
+    [InlineData(20_000, 413)]
+    [InlineData(450_000, 413)]
+    [InlineData(600_000, 429)]
+    public void A_response_above_the_limit_is_too_large_unless_others_hold_most_of_the_memory(int heldByOthers, int status)
+    {
+        var all = new ResponseMemory(static () => 1_000_000);
+        all.Hold(heldByOthers);
+        using var budget = new ResponseBudget(new ClientMemory(all, TimeProvider.System), 1_000_000);
+
+        var bytes = 0;
+        while (budget.TryGrowTo(bytes))
+        {
+            bytes += 10_000;
+        }
+
+        Assert.Equal(status, budget.Refusal!.Status);
+    }
+
+    [Fact]
+    public void A_response_does_not_outgrow_a_shared_limit_that_is_below_its_own()
+    {
+        var all = new ResponseMemory(static () => 600_000);
+        using var budget = new ResponseBudget(new ClientMemory(all, TimeProvider.System), 1_000_000);
+
+        Assert.Equal((true, false, 429), (budget.TryGrowTo(600_000), budget.TryGrowTo(700_000), budget.Refusal!.Status));
+    }
+
+    [Theory]
     [InlineData(1)]
     public void A_buffer_returns_the_bytes_that_were_written(int seed)
     {
