@@ -13,6 +13,9 @@ namespace Kv.Chaos.Faults;
 /// <param name="log">The actions with their times.</param>
 internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Action<string> log) : IDisturbance
 {
+    /// <summary>Part of the error with which a member refuses to start on a full disk.</summary>
+    internal const string NoSpace = "no space left on";
+
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_reset = TimeSpan.FromMilliseconds(100);
 
@@ -128,10 +131,12 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
     private async Task FillDiskAsync(TimeSpan lasts, CancellationToken cancellation)
     {
         var (member, disk) = cluster.Fillable ?? throw new InvalidOperationException("there is no disk to fill");
+        member.ExpectedError = NoSpace;                            // an overlapping fault may start it, and a start has to write
         member.ExpectExit();
         disk.Fill();
         await PauseAsync(lasts, cancellation);
         disk.Free();
+        member.ExpectedError = null;
         await member.KillAsync();                                  // it may have exited; its behaviour on a full disk is known, so restart it
         member.EnsureStarted();
     }

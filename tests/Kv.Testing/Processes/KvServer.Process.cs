@@ -26,6 +26,9 @@ public sealed partial class KvServer
     /// <summary>Whether it runs and <see cref="Pause"/> has not paused it.</summary>
     internal bool IsUp => _current is { Process.IsRunning: true, IsPaused: false };
 
+    /// <summary>A process that starts while this is set may exit with this text in its last line. That exit is not unexpected.</summary>
+    internal string? ExpectedError { get; set; }
+
     /// <summary>Describes each process that has exited although it was neither stopped nor expected to.</summary>
     internal IEnumerable<string> UnexpectedExits => _incarnations
         .Where(static each => each.Process.Ended.IsCompleted && !each.IsExitExpected)
@@ -119,11 +122,19 @@ public sealed partial class KvServer
     private BackgroundProcess Spawn()
     {
         var command = CommandLine();
-        var process = Syncs?.Start(command[0], command[1..], _log.Add) ?? BackgroundProcess.Start(command[0], command[1..], _log.Add);
-        var incarnation = new Incarnation(process);
+        var expectedError = ExpectedError;
+        var lastLine = "";
+        var process = Syncs?.Start(command[0], command[1..], Add) ?? BackgroundProcess.Start(command[0], command[1..], Add);
+        var incarnation = new Incarnation(process, () => expectedError is not null && lastLine.Contains(expectedError, StringComparison.Ordinal));
         _incarnations.Enqueue(incarnation);
         _current = incarnation;
         return process;
+
+        void Add(string line)
+        {
+            lastLine = line;
+            _log.Add(line);
+        }
     }
 
     /// <summary>etcd 3.4 logs no line when it is ready.</summary>
@@ -139,13 +150,13 @@ public sealed partial class KvServer
     }
 
     /// <summary>The process of one start.</summary>
-    private sealed class Incarnation(BackgroundProcess process)
+    private sealed class Incarnation(BackgroundProcess process, Func<bool> hasExpectedError)
     {
         public BackgroundProcess Process => process;
 
         public bool IsPaused { get; set; }
 
-        public bool IsExitExpected { get; private set; }
+        public bool IsExitExpected { get => field || hasExpectedError(); private set; }
 
         public BackgroundProcess ExpectExit()
         {
