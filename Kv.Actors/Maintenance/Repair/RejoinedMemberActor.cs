@@ -43,35 +43,30 @@ internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
 
     private void AskForVote()
     {
-        switch (_member.PublishedState.Current.Members.Find(_member.Status.Self))
+        if (_member.PublishedState.Current.Members.Find(_member.Status.Self) is not { } self)
         {
-            case null:                                         // the member has not applied its own addition yet
-                AskLater();
-                return;
-            case { IsLearner: true }:
-                _wasLearner = true;
-                if (!ClearAlarms() && _staysLearner)
-                {
-                    Context.Stop(Self);
-                    return;
-                }
+            AskLater();                                        // the member has not applied its own addition yet
+            return;
+        }
 
-                if (_staysLearner)
-                {
-                    AskLater();
-                    return;
-                }
+        if (_wasLearner && !self.IsLearner)
+        {
+            _log.Info("this member has caught up, and votes: {0}", self.Id);
+        }
 
-                _membership.PromoteAsync(_member.Status.Self).PipeTo(Self, success: static _ => Answered.Instance, failure: static _ => Answered.Instance);
-                return;
-            default:
-                if (_wasLearner)
-                {
-                    _log.Info("this member has caught up, and votes: {0}", _member.Status.Self);
-                }
-
-                Context.Stop(Self);
-                return;
+        _wasLearner = self.IsLearner;
+        var hasAlarms = ClearAlarms();
+        if (self.IsLearner && !_staysLearner)
+        {
+            _membership.PromoteAsync(self.Id).PipeTo(Self, success: static _ => Answered.Instance, failure: static _ => Answered.Instance);
+        }
+        else if (hasAlarms)
+        {
+            AskLater();
+        }
+        else
+        {
+            Context.Stop(Self);
         }
     }
 

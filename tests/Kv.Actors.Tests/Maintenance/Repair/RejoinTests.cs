@@ -6,11 +6,14 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Peers;
-using Kv.Actors.Protos.Raft;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Raft;
+using Kv.Actors.Tests.Apply;
 using Kv.Actors.Tests.Node;
 using Kv.Persistence.Io;
 using Kv.Testing;
 using Xunit;
+using MemberListRequest = Kv.Actors.Protos.Raft.MemberListRequest;
 
 namespace Kv.Actors.Tests.Repair;
 
@@ -51,6 +54,32 @@ public sealed class RejoinTests
         await cluster.StopAsync(lost);
         await cluster.StartAsync(lost, _names);                // an ordinary restart
         Assert.Equal(back, cluster[lost].Status.Self);
+    }
+
+    [Fact]
+    public async Task The_alarm_of_a_replaced_member_is_cleared_although_each_request_before_the_promotion_is_lost()
+    {
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
+        var leader = await cluster.LeaderAsync();
+        await cluster.PutAsync(leader, "before", "1");
+        var lost = cluster.Follower(leader);
+        var id = cluster[lost].Status.Self.Value;
+        await cluster.StopAsync(lost);
+        cluster.LoseData(lost);
+        var raise = TestRequests.Alarm(AlarmRequest.Types.AlarmAction.Activate, AlarmType.Corrupt, id);
+        await cluster[leader].ProposeAsync<AlarmResponse>(raise).WaitAsync(TestCluster.Patience);
+        var clear = TestRequests.Alarm(AlarmRequest.Types.AlarmAction.Deactivate, AlarmType.Corrupt, id).Alarm.ToByteArray();
+        cluster.Network.Passes = message => message is not PeerMessage.Consensus { Message: RaftMessage.Propose forward }
+            || forward.Entries.All(entry => entry.Data.Span.IndexOf(clear) < 0);
+
+        var back = await cluster.StartAsync(lost, _names);
+        await Eventually.HoldsAsync(() => Voters(cluster, lost).Contains(back.Status.Self));
+        Assert.True(cluster[leader].PublishedState.Current.Alarms.HasCorrupt);
+        cluster.Network.Passes = static _ => true;
+        await Eventually.HoldsAsync(() => HasEnded(back, "rejoined"));
+
+        Assert.False(back.PublishedState.Current.Alarms.HasCorrupt);
+        await cluster.PutAsync(leader, "after", "2");
     }
 
     /// <summary>A busy machine answers late. That must not decide whether a member without data is refused or readmitted.</summary>
