@@ -75,6 +75,7 @@ public sealed class DotnetEtcdTests : IDisposable
         await Assert.ThrowsAnyAsync<Exception>(() => guessing.GetValAsync("own/a"));
     }
 
+    /// <remarks>By default, a missed deadline throws a different exception if the client's timer fires before the server's.</remarks>
     private EtcdClient Connect(KvServer server, string? user = null, string? password = null)
     {
         var (cert, key) = _known.Make("dotnet");
@@ -88,7 +89,7 @@ public sealed class DotnetEtcdTests : IDisposable
                 CustomTrustStore = { X509CertificateLoader.LoadCertificateFromFile(_known.AuthorityFile) },
                 RevocationMode = X509RevocationMode.NoCheck,
             };
-        });
+        }, configureChannelOptions: static channel => channel.ThrowOperationCanceledOnCancellation = false);
         if (user is not null)
         {
             client.SetCredentials(user, password ?? user);
