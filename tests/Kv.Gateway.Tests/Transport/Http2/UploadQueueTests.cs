@@ -120,9 +120,6 @@ public sealed class UploadQueueTests
     public async Task Calls_that_fit_their_window_stay_in_the_socket_while_the_memory_is_full()
     {
         await using var host = await StartAsync(memoryBytes: 500_000, TimeProvider.System);
-
-        // Until it has the server's settings, the client opens a second connection for more than 100 calls. That one would get its own share.
-        await CallAsync(host, bytes: 0);
         var calls = Enumerable.Range(0, 200).Select(_ => CallAsync(host, bytes: 10_000)).ToList();
         await Eventually.HoldsAsync(() => host.Memory.IsFull);
         Assert.InRange(host.Memory.Held, 0, 520_000);

@@ -103,7 +103,7 @@ public class NodeHost : IAsyncLifetime
     /// <summary>A connection of its own, closed with the node.</summary>
     public GrpcChannel Connect()
     {
-        var channel = GrpcChannel.ForAddress($"http://{Endpoint}", new GrpcChannelOptions { MaxReceiveMessageSize = null });
+        var channel = SingleConnection.To($"http://{Endpoint}");
         _channels.Add(channel);
         return channel;
     }

@@ -36,7 +36,7 @@ public sealed class ServiceHost : IAsyncDisposable
     {
         (_app, Memory) = (app, memory);
         var address = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
-        Channel = GrpcChannel.ForAddress(address);
+        Channel = SingleConnection.To(address);
         _http = new HttpClient { BaseAddress = new Uri(address), Timeout = Patience };
     }
 
