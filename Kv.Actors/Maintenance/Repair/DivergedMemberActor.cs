@@ -11,6 +11,7 @@ using Kv.Actors.Requests;
 namespace Kv.Actors.Repair;
 
 /// <summary>Stops this member when the leader has found that its data has diverged, so that its next start fetches the others' data.</summary>
+/// <remarks>It also clears the CORRUPT alarm of a member that was removed before it could do so itself. That alarm would block all writes.</remarks>
 internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1), _longestClearing = TimeSpan.FromSeconds(1);
@@ -22,7 +23,11 @@ internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
     public DivergedMemberActor(NodeSetup setup)
     {
         _setup = setup;
-        Receive<Tick>(_ => CheckAlarm());
+        Receive<Tick>(_ =>
+        {
+            ClearAlarmsOfRemoved();
+            CheckAlarm();
+        });
         Receive<Cleared>(_ => _setup.Ended.TrySetResult(NodeExitReason.Differs(_setup.Member.Status.Self)));
     }
 
@@ -34,6 +39,22 @@ internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
     {
         base.PreStart();
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _pause);
+    }
+
+    /// <summary>Every member proposes this, because the leader may have an earlier release.</summary>
+    private void ClearAlarmsOfRemoved()
+    {
+        var root = _setup.Member.PublishedState.Current;
+        if (!root.Alarms.HasCorrupt || !_setup.Member.Status.Raft.HasLeader)
+        {
+            return;
+        }
+
+        var outdated = root.Alarms.Of(AlarmType.Corrupt).Where(alarm => root.Members.WasRemoved(new NodeId(alarm.MemberID)));
+        foreach (var alarm in outdated)
+        {
+            _setup.Proposer.SetCorruptAsync(alarm.MemberID, isCorrupt: false);     // if it is lost, the next poll retries
+        }
     }
 
     private void CheckAlarm()

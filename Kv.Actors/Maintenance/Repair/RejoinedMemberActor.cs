@@ -1,22 +1,19 @@
 using Akka.Actor;
 using Akka.Event;
 using Kv.Actors.Messaging;
-using Kv.Actors.Model;
 using Kv.Actors.Node;
-using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 
 namespace Kv.Actors.Repair;
 
-/// <summary>Requests the promotion of a readmitted member until it is a voter, and clears the alarms of its old id.</summary>
+/// <summary>Requests the promotion of a readmitted member until it is a voter.</summary>
 internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
     private readonly MembershipService _membership;
     private readonly MemberState _member;
-    private readonly Proposer _proposer;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly bool _staysLearner;
     private bool _wasLearner;
@@ -24,7 +21,7 @@ internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
     /// <summary>Creates the actor, which sends its first request after a second.</summary>
     public RejoinedMemberActor(MembershipService membership, NodeSetup setup)
     {
-        (_membership, _member, _proposer, _staysLearner) = (membership, setup.Member, setup.Proposer, setup.Identity.StaysLearner);
+        (_membership, _member, _staysLearner) = (membership, setup.Member, setup.Identity.StaysLearner);
         Receive<Ask>(_ => AskForVote());
         Receive<Answered>(_ => AskLater());                    // the leader refuses until this member has most of its log
     }
@@ -55,33 +52,14 @@ internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
         }
 
         _wasLearner = self.IsLearner;
-        var hasAlarms = ClearAlarms();
         if (self.IsLearner && !_staysLearner)
         {
             _membership.PromoteAsync(self.Id).PipeTo(Self, success: static _ => Answered.Instance, failure: static _ => Answered.Instance);
-        }
-        else if (hasAlarms)
-        {
-            AskLater();
         }
         else
         {
             Context.Stop(Self);
         }
-    }
-
-    /// <summary>Clears the CORRUPT alarms of removed members, including this member's old id. Such an alarm blocks all writes.</summary>
-    /// <returns>Whether there were any.</returns>
-    private bool ClearAlarms()
-    {
-        var root = _member.PublishedState.Current;
-        var outdated = root.Alarms.Of(AlarmType.Corrupt).Where(alarm => root.Members.WasRemoved(new NodeId(alarm.MemberID))).ToList();
-        foreach (var alarm in outdated)
-        {
-            _proposer.SetCorruptAsync(alarm.MemberID, isCorrupt: false);           // if it is lost, the next tick retries
-        }
-
-        return outdated.Count > 0;
     }
 
     private sealed record Ask

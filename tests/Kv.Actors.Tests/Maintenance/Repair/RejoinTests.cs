@@ -57,29 +57,43 @@ public sealed class RejoinTests
     }
 
     [Fact]
-    public async Task The_alarm_of_a_replaced_member_is_cleared_although_each_request_before_the_promotion_is_lost()
+    public async Task The_alarm_of_a_replaced_member_is_cleared_although_each_forwarded_request_is_lost()
     {
         await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
         var leader = await cluster.LeaderAsync();
         await cluster.PutAsync(leader, "before", "1");
         var lost = cluster.Follower(leader);
-        var id = cluster[lost].Status.Self.Value;
+        var id = cluster[lost].Status.Self;
         await cluster.StopAsync(lost);
         cluster.LoseData(lost);
-        var raise = TestRequests.Alarm(AlarmRequest.Types.AlarmAction.Activate, AlarmType.Corrupt, id);
-        await cluster[leader].ProposeAsync<AlarmResponse>(raise).WaitAsync(TestCluster.Patience);
-        var clear = TestRequests.Alarm(AlarmRequest.Types.AlarmAction.Deactivate, AlarmType.Corrupt, id).Alarm.ToByteArray();
+        await RaiseCorruptAsync(cluster[leader], id);
+        var clear = TestRequests.Alarm(AlarmRequest.Types.AlarmAction.Deactivate, AlarmType.Corrupt, id.Value).Alarm.ToByteArray();
         cluster.Network.Passes = message => message is not PeerMessage.Consensus { Message: RaftMessage.Propose forward }
             || forward.Entries.All(entry => entry.Data.Span.IndexOf(clear) < 0);
 
-        var back = await cluster.StartAsync(lost, _names);
-        await Eventually.HoldsAsync(() => Voters(cluster, lost).Contains(back.Status.Self));
-        Assert.True(cluster[leader].PublishedState.Current.Alarms.HasCorrupt);
-        cluster.Network.Passes = static _ => true;
-        await Eventually.HoldsAsync(() => HasEnded(back, "rejoined"));
+        await cluster.StartAsync(lost, _names);
 
-        Assert.False(back.PublishedState.Current.Alarms.HasCorrupt);
+        await Eventually.HoldsAsync(() => !cluster[leader].PublishedState.Current.Alarms.HasCorrupt);
         await cluster.PutAsync(leader, "after", "2");
+    }
+
+    [Fact]
+    public async Task Only_the_alarm_of_a_removed_member_is_cleared_and_it_needs_no_replacement()
+    {
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster { manage = on, strict-reconfig-check = off }", names: _names);
+        var leader = await cluster.LeaderAsync();
+        var node = cluster[leader];
+        var lost = cluster.Follower(leader);
+        var id = cluster[lost].Status.Self;
+        var noMajority = new NodeId(0);
+        await cluster.StopAsync(lost);
+        await RaiseCorruptAsync(node, noMajority);
+        await RaiseCorruptAsync(node, id);
+
+        Assert.Equal(KvError.None, (await node.Membership.RemoveAsync(id)).Error);
+
+        await Eventually.HoldsAsync(() => !node.PublishedState.Current.Alarms.Contains(id, AlarmType.Corrupt));
+        Assert.True(node.PublishedState.Current.Alarms.Contains(noMajority, AlarmType.Corrupt));
     }
 
     /// <summary>A busy machine answers late. That must not decide whether a member without data is refused or readmitted.</summary>
@@ -258,6 +272,13 @@ public sealed class RejoinTests
         cluster.MoveData("kept", one);
         await Task.WhenAll(cluster.StartAsync(one, _names), cluster.StartAsync(other, _names), cluster.StartAsync("x", ["x"]));
         Assert.Equal("v", await cluster.GetAsync("x", "k"));
+    }
+
+    private static async Task RaiseCorruptAsync(KvNode leader, NodeId member)
+    {
+        var raise = TestRequests.Alarm(AlarmRequest.Types.AlarmAction.Activate, AlarmType.Corrupt, member.Value);
+        await leader.ProposeAsync<AlarmResponse>(raise).WaitAsync(TestCluster.Patience);
+        Assert.True(leader.PublishedState.Current.Alarms.Contains(member, AlarmType.Corrupt));
     }
 
     private static bool HasEnded(KvNode node, string actor) => ((ExtendedActorSystem)node.System).Guardian.GetChild([actor]).IsNobody();
