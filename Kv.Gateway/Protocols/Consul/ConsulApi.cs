@@ -145,10 +145,8 @@ internal sealed class ConsulApi : IAsyncDisposable
             var answer = (await route.Handler(request).ConfigureAwait(false)).Rendered(request);
 
             // Only reads can be refused for lack of memory, because a write has already taken effect.
-            return !HttpMethods.IsGet(method) ? answer
-                : answer.Content.Length > Math.Max(request.MaxResponseBytes, ResponseMemory.Share) ? ResponseBudget.TooLarge(request.MaxResponseBytes).Answer
-                : request.Memory?.HasRoomFor(answer.Content.Length) == false ? ResponseBudget.NoRoom.Answer
-                : answer;
+            var refusal = HttpMethods.IsGet(method) ? CheckSize(request, answer.Content.Length) : null;
+            return refusal?.Answer ?? answer;
         }
         catch (ConsulRefusal refused)
         {
@@ -159,6 +157,16 @@ internal sealed class ConsulApi : IAsyncDisposable
 
             return refused.Answer;
         }
+    }
+
+    private static ConsulRefusal? CheckSize(ConsulRequest request, long responseBytes)
+    {
+        if (responseBytes > Math.Max(request.MaxResponseBytes, ResponseMemory.Share))
+        {
+            return ResponseBudget.TooLarge(request.MaxResponseBytes);
+        }
+
+        return request.Memory is { } memory && !memory.HasRoomFor(responseBytes) ? ResponseBudget.ReportNoRoom(memory) : null;
     }
 
     /// <summary>Checks the parameters of a request, and authenticates its sender before a body is read or a filter is compiled.</summary>

@@ -42,6 +42,9 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     /// <summary>The present limit of all connections together.</summary>
     public long SharedLimit => all.Limit;
 
+    /// <inheritdoc cref="ResponseMemory.Excess"/>
+    public long SharedExcess => all.Excess;
+
     public bool HasUploads => Volatile.Read(ref _uploads) > 0;
 
     /// <summary>Whether the other connections hold half of <see cref="ResponseMemory.Excess"/> beyond the limit.</summary>

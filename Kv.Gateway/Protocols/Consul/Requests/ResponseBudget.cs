@@ -9,12 +9,16 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
 {
     private long _held;
 
-    /// <summary>The error for a response that has to wait until other clients have read theirs.</summary>
-    public static ConsulRefusal NoRoom => new(
-        StatusCodes.Status429TooManyRequests, "the memory for answers that clients have not read is used up (kv.limits.response-bytes): try again later");
-
     /// <summary>The reason why <see cref="TryGrowTo"/> failed; null if it has not.</summary>
     public ConsulRefusal? Refusal { get; private set; }
+
+    /// <summary>Counts and logs the refusal of a response that has to wait until other clients have read theirs, and returns its error.</summary>
+    public static ConsulRefusal ReportNoRoom(ClientMemory client)
+    {
+        client.ReportRefusal();
+        return new ConsulRefusal(
+            StatusCodes.Status429TooManyRequests, "the memory for answers that clients have not read is used up (kv.limits.response-bytes): try again later");
+    }
 
     /// <summary>The error for a response that can never be sent.</summary>
     public static ConsulRefusal TooLarge(long limit) =>
@@ -52,11 +56,17 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
             return TooLarge(maxBytes);
         }
 
-        var mayFinish = memory is { IsVeryShort: false } && IsLimitedByItself(bytes, memory.SharedLimit);
-        return mayFinish || memory?.HasRoomFor(bytes - _held) != false ? null : NoRoom;
+        if (memory is null || memory.HasRoomFor(bytes - _held))
+        {
+            return null;
+        }
+
+        var mayFinish = !memory.IsVeryShort && IsLimitedByItself(bytes, memory);
+        return mayFinish ? null : ReportNoRoom(memory);
     }
 
     /// <summary>Whether a lack of room is mainly due to this response. A retry would fail too, so it goes on until it is complete or too large.</summary>
-    private bool IsLimitedByItself(long bytes, long sharedLimit) =>
-        maxBytes == long.MaxValue ? _held > 0 : _held > sharedLimit / 2 && bytes <= sharedLimit;
+    /// <remarks>Beside a full store, the shared limit is below that of one response. The excess covers the difference.</remarks>
+    private bool IsLimitedByItself(long bytes, ClientMemory client) =>
+        maxBytes == long.MaxValue ? _held > 0 : _held > client.SharedLimit / 2 && bytes - client.SharedLimit <= client.SharedExcess;
 }

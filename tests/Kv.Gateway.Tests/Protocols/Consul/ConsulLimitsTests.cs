@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
+using Kv.Actors.Model;
 using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Tests.Services;
@@ -119,12 +120,27 @@ public sealed class ConsulLimitsTests
     }
 
     [Fact]
-    public void A_response_does_not_outgrow_a_shared_limit_that_is_below_its_own()
+    public void A_response_reaches_its_own_limit_beside_a_full_store()
     {
-        var all = new ResponseMemory(static () => 600_000);
+        var sizes = new MemoryBudget(HeapBytes: 192 << 20);
+        var all = new ResponseMemory(() => sizes.TransitReserveBytes) { FindExcess = () => sizes.ResponseExcessBytes };
+        using var budget = new ResponseBudget(new ClientMemory(all, TimeProvider.System), sizes.ResponseBytes);
+
+        Assert.True(budget.TryGrowTo(sizes.TransitReserveBytes));
+        Assert.True(budget.TryGrowTo(sizes.ResponseBytes));
+        Assert.False(budget.TryGrowTo(sizes.ResponseBytes + 1));
+        Assert.Equal(413, budget.Refusal!.Status);
+    }
+
+    [Fact]
+    public void A_response_does_not_outgrow_the_shared_limit_and_its_excess_and_the_refusal_is_reported()
+    {
+        var refusals = 0;
+        var all = new ResponseMemory(static () => 600_000) { FindExcess = static () => 50_000, Refused = _ => refusals++ };
         using var budget = new ResponseBudget(new ClientMemory(all, TimeProvider.System), 1_000_000);
 
         Assert.Equal((true, false, 429), (budget.TryGrowTo(600_000), budget.TryGrowTo(700_000), budget.Refusal!.Status));
+        Assert.Equal(1, refusals);
     }
 
     [Theory]
