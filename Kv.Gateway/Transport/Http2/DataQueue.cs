@@ -25,31 +25,37 @@ internal sealed class DataQueue
     /// <summary>Memory that the queue holds, in bytes.</summary>
     public long HeldBytes => _encoded + (_rest?.HeldBytes ?? 0);
 
-    /// <summary>Adds the first <paramref name="length"/> bytes of a rented array, and takes ownership of it.</summary>
-    public void Add(byte[] rented, int length)
+    /// <summary>Prepares the queue so that adding this many rented arrays cannot fail.</summary>
+    public void MakeRoom(int arrays)
     {
         while (_rest is not null)
         {
             Encode();                                          // the deferred data comes first
         }
 
-        Enqueue(rented, length);
+        _arrays.EnsureCapacity(_arrays.Count + arrays);
+    }
+
+    /// <summary>Adds the first <paramref name="length"/> bytes of a rented array, and takes ownership of it unless this throws.</summary>
+    public void Add(byte[] rented, int length)
+    {
+        MakeRoom(1);
+        _arrays.Enqueue((rented, length));
+        _encoded += length;
+        ArrayBytes += rented.Length;
     }
 
     /// <summary>Adds data that is encoded when it reaches the front of the queue.</summary>
     public void Add(IDeferredData rest)
     {
-        while (_rest is not null)
-        {
-            Encode();
-        }
-
+        MakeRoom(0);
         _rest = rest;
     }
 
     /// <summary>Adds a copy.</summary>
     public void Add(ReadOnlySpan<byte> bytes)
     {
+        MakeRoom(1);
         var copy = ArrayPool<byte>.Shared.Rent(bytes.Length);
         bytes.CopyTo(copy);
         Add(copy, bytes.Length);
@@ -97,18 +103,11 @@ internal sealed class DataQueue
         _rest = rest.Length > 0 ? rest : null;
     }
 
-    private void Enqueue(byte[] rented, int length)
-    {
-        _arrays.Enqueue((rented, length));
-        _encoded += length;
-        ArrayBytes += rented.Length;
-    }
-
     private void Drop()
     {
         var array = _arrays.Dequeue().Array;
         ArrayBytes -= array.Length;
-        PooledArrays.Return(array);
         _taken = 0;
+        PooledArrays.Return(array);
     }
 }

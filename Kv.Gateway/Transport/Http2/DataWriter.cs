@@ -5,7 +5,9 @@ namespace Kv.Gateway.Http2;
 /// <summary>
 /// Buffers one response before it is sent: a short response in a reused buffer, a long response in pooled arrays that are queued without copying.
 /// </summary>
-/// <remarks>Not thread-safe; one thread reuses it.</remarks>
+/// <remarks>
+/// Not thread-safe; one thread reuses it for all clients. Any allocation may fail, so each method first allocates, and only then changes the owner of an array.
+/// </remarks>
 internal sealed class DataWriter : IBufferWriter<byte>
 {
     /// <summary>Size of a frame.</summary>
@@ -69,9 +71,10 @@ internal sealed class DataWriter : IBufferWriter<byte>
     /// <summary>Defers encoding of the remaining bytes until the client reads them. Nothing may be written afterwards.</summary>
     public void Defer(IDeferredData rest) => _rest = rest;
 
-    /// <summary>Moves the bytes to the end of a queue, which takes ownership of the arrays.</summary>
+    /// <summary>Moves the bytes to the end of a queue, which takes ownership of the arrays. If this throws, the writer still has all of them.</summary>
     public void MoveTo(DataQueue queue)
     {
+        queue.MakeRoom(_full.Count + 1);
         foreach (var (array, length) in _full)
         {
             queue.Add(array, length);
@@ -109,18 +112,19 @@ internal sealed class DataWriter : IBufferWriter<byte>
     /// <summary>Drops the bytes.</summary>
     public void Clear()
     {
-        foreach (var (array, _) in _full)
+        var last = _current;
+        (_current, _written, _before, _rest) = (_short, 0, 0, null);
+        while (_full.Count > 0)
         {
+            var array = _full[^1].Array;
+            _full.RemoveAt(_full.Count - 1);                   // first, because the pool also allocates when it takes an array back
             PooledArrays.Return(array);
         }
 
-        _full.Clear();
-        if (_current != _short)
+        if (last != _short)
         {
-            PooledArrays.Return(_current);
+            PooledArrays.Return(last);
         }
-
-        (_current, _written, _before, _rest) = (_short, 0, 0, null);
     }
 
     private void MakeRoom(int sizeHint)
@@ -138,7 +142,9 @@ internal sealed class DataWriter : IBufferWriter<byte>
             return;
         }
 
+        _full.EnsureCapacity(_full.Count + 1);
+        var next = PooledArrays.Rent(Math.Max(sizeHint, ArrayBytes));
         _full.Add((_current, _written));
-        (_before, _current, _written) = (_before + _written, PooledArrays.Rent(Math.Max(sizeHint, ArrayBytes)), 0);
+        (_before, _current, _written) = (_before + _written, next, 0);
     }
 }

@@ -47,23 +47,25 @@ internal sealed class PooledBuffer : IDisposable
     /// <summary>Returns the memory, unread bytes included.</summary>
     public void Dispose()
     {
-        if (_bytes.Length is > 0 and <= LargestKept)
-        {
-            PooledArrays.Return(_bytes);
-        }
-
-        (_bytes, _from, Length) = ([], 0, 0);
+        Length = 0;
+        Replace([]);
     }
 
     private void MakeRoom(int length)
     {
         var larger = ArrayPool<byte>.Shared.Rent(Math.Max(FirstBytes, Math.Max(Length + length, 2 * Length)));
         Unread.Span.CopyTo(larger);
-        if (_bytes.Length is > 0 and <= LargestKept)
-        {
-            PooledArrays.Return(_bytes);
-        }
+        Replace(larger);
+    }
 
-        (_bytes, _from) = (larger, 0);
+    /// <summary>Returns the old array last, because the pool also allocates when it takes an array back, and may fail.</summary>
+    private void Replace(byte[] bytes)
+    {
+        var old = _bytes;
+        (_bytes, _from) = (bytes, 0);
+        if (old.Length is > 0 and <= LargestKept)
+        {
+            PooledArrays.Return(old);
+        }
     }
 }
