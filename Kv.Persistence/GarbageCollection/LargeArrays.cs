@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Persistence.GarbageCollection;
 
@@ -9,8 +10,14 @@ namespace Kv.Persistence.GarbageCollection;
 /// </remarks>
 internal static class LargeArrays
 {
+    [ThreadStatic]
+    private static bool t_isTrying;
+
+    /// <summary>Whether an exception that the calling thread is throwing is a lack of memory for which no code is prepared.</summary>
+    public static bool IsUnplanned(Exception thrown) => thrown is OutOfMemoryException and not ArrayRefusedException && !t_isTrying;
+
     /// <summary>Returns an array with undefined contents.</summary>
-    /// <exception cref="OutOfMemoryException">The heap has no room even without its free regions.</exception>
+    /// <exception cref="ArrayRefusedException">The heap has no room even without its free regions.</exception>
     public static byte[] Allocate(int length) => Allocate(length, static bytes => GC.AllocateUninitializedArray<byte>(bytes), ReleaseFreeRegions);
 
     /// <summary>Returns an array with a copy of the bytes.</summary>
@@ -46,14 +53,33 @@ internal static class LargeArrays
     /// <summary>Allocates from a given heap, and tries once more after that has released its free memory.</summary>
     internal static TResult Allocate<TState, TResult>(TState state, Func<TState, TResult> allocate, Action release)
     {
+        if (TryAllocate(state, allocate, out var allocated))
+        {
+            return allocated;
+        }
+
+        release();
+        return TryAllocate(state, allocate, out allocated) ? allocated : throw new ArrayRefusedException();
+    }
+
+    /// <summary>Runs a function that only allocates; false if the heap has no room for it.</summary>
+    public static bool TryAllocate<TState, TResult>(TState state, Func<TState, TResult> allocate, [MaybeNullWhen(false)] out TResult allocated)
+    {
+        var wasTrying = t_isTrying;
+        t_isTrying = true;
         try
         {
-            return allocate(state);
+            allocated = allocate(state);
+            return true;
         }
         catch (OutOfMemoryException)
         {
-            release();
-            return allocate(state);
+            allocated = default;
+            return false;
+        }
+        finally
+        {
+            t_isTrying = wasTrying;
         }
     }
 

@@ -9,6 +9,9 @@ public sealed class Http2LibraryTests
 {
     private const string Folder = "Kv.Gateway/Transport/Http2";
 
+    /// <summary>The process has one way to rent and allocate arrays. These files use only .NET, which the same compilation checks.</summary>
+    private static readonly string[] _arrayFiles = ["Pool.cs", "LargeArrays.cs", "ArrayRefusedException.cs"];
+
     private const string ImplicitUsings =
         "global using System; global using System.Collections.Generic; global using System.IO; global using System.Linq; global using System.Threading; "
         + "global using System.Threading.Tasks;";
@@ -17,7 +20,8 @@ public sealed class Http2LibraryTests
     public void The_library_compiles_without_the_rest_of_the_product()
     {
         var options = new CSharpParseOptions(LanguageVersion.Latest);
-        var sources = SourceTree.Of(Folder).Select(file => CSharpSyntaxTree.ParseText(file.Text, options, file.Path))
+        var arrays = SourceTree.Of("Kv.Persistence/GarbageCollection").Where(static file => _arrayFiles.Contains(file.Name));
+        var sources = SourceTree.Of(Folder).Concat(arrays).Select(file => CSharpSyntaxTree.ParseText(file.Text, options, file.Path))
             .Append(CSharpSyntaxTree.ParseText(ImplicitUsings, options));
         var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(static path =>

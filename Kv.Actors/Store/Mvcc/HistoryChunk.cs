@@ -1,7 +1,7 @@
-using System.Buffers;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using Kv.Actors.Model;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Mvcc;
 
@@ -139,18 +139,25 @@ internal sealed class HistoryChunk
 
     private PackedPlaces CreateRows()
     {
-        var changes = ArrayPool<KeyVersion>.Shared.Rent(Length);
+        var changes = Pool.Rent<KeyVersion>(Length);
         var rows = 0;
-        for (var index = 0; index < Length; index++)
+        try
         {
-            if ((_hasRow[index / WordBits] & BitOf(index)) != 0)
+            for (var index = 0; index < Length; index++)
             {
-                changes[rows++] = (KeyVersion)_entries[index];
+                if ((_hasRow[index / WordBits] & BitOf(index)) != 0)
+                {
+                    changes[rows++] = (KeyVersion)_entries[index];
+                }
             }
+
+            _fields = new PackedFields(changes.AsSpan(0, rows));
+        }
+        finally
+        {
+            Pool.Return(changes, clears: true);
         }
 
-        _fields = new PackedFields(changes.AsSpan(0, rows));
-        ArrayPool<KeyVersion>.Shared.Return(changes, clearArray: true);
         return _places = new PackedPlaces(rows);
     }
 }

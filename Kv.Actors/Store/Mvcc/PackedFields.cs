@@ -1,5 +1,5 @@
-using System.Buffers;
 using Kv.Actors.Model;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Mvcc;
 
@@ -14,7 +14,7 @@ internal sealed class PackedFields
 
     public PackedFields(ReadOnlySpan<KeyVersion> versions)
     {
-        var cells = ArrayPool<long>.Shared.Rent(versions.Length * Columns);
+        var cells = Pool.Rent<long>(versions.Length * Columns);
         List<LeaseId> leases = [LeaseId.None];
         _checksums = new uint[versions.Length];
         for (var i = 0; i < versions.Length; i++)
@@ -36,7 +36,7 @@ internal sealed class PackedFields
 
         _table = new BitTable(cells.AsSpan(0, versions.Length * Columns), Columns);
         _leases = [.. leases];
-        ArrayPool<long>.Shared.Return(cells);
+        Pool.Return(cells);
     }
 
     public VersionFields this[int row]

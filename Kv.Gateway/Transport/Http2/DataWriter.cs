@@ -1,4 +1,5 @@
 using System.Buffers;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Http2;
 
@@ -47,7 +48,7 @@ internal sealed class DataWriter : IBufferWriter<byte>
         Clear();
         if (expected > ShortBytes)
         {
-            _current = ArrayPool<byte>.Shared.Rent(Math.Min(expected, ArrayBytes));
+            _current = Pool.Rent<byte>(Math.Min(expected, ArrayBytes));
         }
     }
 

@@ -1,4 +1,4 @@
-using System.Buffers;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Http2;
 
@@ -10,30 +10,13 @@ internal static class PooledArrays
     private static readonly long _largestKept = Math.Max(AlwaysKeptBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / HeapPart);
 
     /// <summary>Rents an array. One that the pool would not keep is not rounded up to a power of two.</summary>
-    public static byte[] Rent(int length)
-    {
-        if (length <= _largestKept)
-        {
-            return ArrayPool<byte>.Shared.Rent(length);
-        }
-
-        try
-        {
-            return GC.AllocateUninitializedArray<byte>(length);
-        }
-        catch (OutOfMemoryException)
-        {
-            // Under a heap limit, the free regions of small objects serve a large one only after this collection.
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-            return GC.AllocateUninitializedArray<byte>(length);
-        }
-    }
+    public static byte[] Rent(int length) => length <= _largestKept ? Pool.Rent<byte>(length) : LargeArrays.Allocate(length);
 
     public static void Return(byte[] array)
     {
         if (array.Length <= _largestKept)
         {
-            ArrayPool<byte>.Shared.Return(array);
+            Pool.Return(array);
         }
     }
 }

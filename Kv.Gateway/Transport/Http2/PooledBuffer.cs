@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Kv.Gateway.Http2;
 
 /// <summary>A byte queue over pooled arrays; it holds no memory while it is empty.</summary>
@@ -53,7 +51,7 @@ internal sealed class PooledBuffer : IDisposable
 
     private void MakeRoom(int length)
     {
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(FirstBytes, Math.Max(Length + length, 2 * Length)));
+        var larger = PooledArrays.Rent(Math.Max(FirstBytes, Math.Max(Length + length, 2 * Length)));
         Unread.Span.CopyTo(larger);
         Replace(larger);
     }

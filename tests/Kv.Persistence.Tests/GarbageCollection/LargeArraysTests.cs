@@ -23,8 +23,19 @@ public sealed class LargeArraysTests
     [Fact]
     public void An_array_above_the_limit_fails_after_one_collection()
     {
-        Assert.Throws<InsufficientMemoryException>(() => Allocate(Limit + 1));
+        Assert.Throws<ArrayRefusedException>(() => Allocate(Limit + 1));
         Assert.Equal(1, _releases);
+    }
+
+    [Fact]
+    public void Only_a_lack_of_memory_outside_an_allocation_is_unplanned()
+    {
+        var failure = new InsufficientMemoryException();
+
+        Assert.False(LargeArrays.Allocate(failure, LargeArrays.IsUnplanned));
+        Assert.False(LargeArrays.IsUnplanned(Assert.Throws<ArrayRefusedException>(() => Allocate(Limit + 1))));
+        Assert.False(LargeArrays.IsUnplanned(new IOException()));
+        Assert.True(LargeArrays.IsUnplanned(failure));
     }
 
     private byte[] Allocate(int length) => LargeArrays.Allocate(length, AllocateWithinLimit, Release);

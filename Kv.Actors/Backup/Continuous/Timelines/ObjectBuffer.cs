@@ -1,5 +1,5 @@
-using System.Buffers;
 using Kv.Actors.Model;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.ContinuousBackups;
 
@@ -7,9 +7,9 @@ namespace Kv.Actors.ContinuousBackups;
 /// <param name="capacity">The largest size of the payload.</param>
 internal sealed class ObjectBuffer(int capacity) : IDisposable
 {
-    private static readonly ArrayPool<byte>? _pool = MemoryBudget.OfProcess.IsSmall ? null : ArrayPool<byte>.Shared;
+    private static readonly bool _isPooled = !MemoryBudget.OfProcess.IsSmall;
 
-    private readonly byte[] _array = _pool?.Rent(capacity + ObjectEnvelope.Overhead) ?? new byte[capacity + ObjectEnvelope.Overhead];
+    private byte[] _array = _isPooled ? Pool.Rent<byte>(capacity + ObjectEnvelope.Overhead) : LargeArrays.Of<byte>(capacity + ObjectEnvelope.Overhead);
 
     /// <summary>The size of the payload; at first the capacity.</summary>
     public int Length { get; set; } = capacity;
@@ -20,5 +20,12 @@ internal sealed class ObjectBuffer(int capacity) : IDisposable
     public Memory<byte> Whole => _array.AsMemory(0, Length + ObjectEnvelope.Overhead);
 
     /// <inheritdoc/>
-    public void Dispose() => _pool?.Return(_array);
+    public void Dispose()
+    {
+        var array = Interlocked.Exchange(ref _array, []);
+        if (_isPooled && array.Length > 0)
+        {
+            Pool.Return(array);
+        }
+    }
 }

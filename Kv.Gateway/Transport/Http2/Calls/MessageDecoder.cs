@@ -4,6 +4,7 @@ using System.Globalization;
 using System.IO.Compression;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Http2.Calls;
 
@@ -98,7 +99,7 @@ internal sealed class MessageDecoder : DeserializationContext
         var packed = new MemoryStream(payload.ToArray());
         using var unpacking = new GZipStream(packed, CompressionMode.Decompress);
         using var unpacked = new MemoryStream();
-        var buffer = ArrayPool<byte>.Shared.Rent(CopyBytes);
+        var buffer = Pool.Rent<byte>(CopyBytes);
         try
         {
             while (unpacking.Read(buffer) is var read and > 0)
@@ -126,7 +127,7 @@ internal sealed class MessageDecoder : DeserializationContext
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            Pool.Return(buffer);
         }
     }
 }

@@ -1,12 +1,13 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Http2.Calls;
 
 /// <summary>The received part of a large message, in pooled arrays.</summary>
 internal sealed class UploadBuffer(MessagePrefix prefix) : IDisposable
 {
-    private static readonly PipeOptions _options = new(pauseWriterThreshold: 0, minimumSegmentSize: 64 * 1024, useSynchronizationContext: false);
+    private static readonly PipeOptions _options = new(Pool.Blocks, pauseWriterThreshold: 0, minimumSegmentSize: 64 * 1024, useSynchronizationContext: false);
 
     private readonly Pipe _parts = new(_options);
 
@@ -36,5 +37,9 @@ internal sealed class UploadBuffer(MessagePrefix prefix) : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _parts.Reader.Complete();
+    public void Dispose()
+    {
+        _parts.Writer.Complete();
+        _parts.Reader.Complete();
+    }
 }

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Testing;
+using Kv.Testing.Pools;
 using Xunit;
 
 namespace Kv.Actors.Tests.Mvcc;
@@ -23,6 +24,21 @@ public sealed class PackedHistoryTests
 
         Assert.Equal(cells, Enumerable.Range(0, cells.Length).Select(cell => table[cell / shifts.Length, cell % shifts.Length]));
     });
+
+    [Fact]
+    public void A_published_root_stays_whole_whichever_rent_fails() => Assert.True(PoolCheck.FailEachRent(static () =>
+    {
+        var store = new MvccStore();
+        var random = new Random(1);
+        List<Change> written = [];
+        Write(store, random, 10, HistoryChunk.Length / 4, written);
+        var root = store.Publish();
+
+        var failure = Record.Exception(() => Write(store, random, 10, 2 * HistoryChunk.Length, written));
+
+        Assert.True(failure is null or InsufficientMemoryException, failure?.ToString());
+        AssertReads(root, written, root.CurrentRevision);
+    }) >= 4);
 
     [Fact]
     public void Every_root_reads_what_was_written_after_later_writes_moves_and_compactions() => Assert.All(TestSeeds.Of(4, 200), static seed =>
