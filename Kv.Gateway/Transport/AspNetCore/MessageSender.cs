@@ -48,9 +48,10 @@ internal sealed class MessageSender(HttpContext http, ClientMemory memory)
                 return;
             }
 
-            _long = new DataQueue();
-            message.MoveTo(_long);
-            Charge(_long.HeldBytes);
+            var whole = new DataQueue();
+            message.MoveTo(whole);
+            _long = whole;
+            Charge(whole.HeldBytes);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Http2;
 
@@ -15,6 +16,7 @@ internal sealed class DataQueue
     private int _taken;                                        // bytes already taken from the first array
     private int _encoded;                                      // bytes in the arrays
     private IDeferredData? _rest;
+    private bool _isBroken;                                    // a part of the deferred data is lost
 
     /// <summary>Number of queued bytes, including those not encoded yet.</summary>
     public int Length => _encoded + (_rest?.Length ?? 0);
@@ -56,7 +58,7 @@ internal sealed class DataQueue
     public void Add(ReadOnlySpan<byte> bytes)
     {
         MakeRoom(1);
-        var copy = ArrayPool<byte>.Shared.Rent(bytes.Length);
+        var copy = Pool.Rent<byte>(bytes.Length);
         bytes.CopyTo(copy);
         Add(copy, bytes.Length);
     }
@@ -93,13 +95,30 @@ internal sealed class DataQueue
         (_encoded, _rest) = (0, null);
     }
 
+    /// <summary>Encodes the next part. A failure is final, because the deferred data has moved past items that were not queued.</summary>
     private void Encode()
     {
-        var (rest, encoder) = (_rest!, _encoder ??= new DataWriter());
-        encoder.Begin(Math.Min(rest.Length, PartBytes));
-        rest.WriteNext(encoder, PartBytes);
+        if (_isBroken)
+        {
+            throw new IOException("An earlier part of the message could not be encoded.");
+        }
+
+        var rest = _rest!;
+        var encoder = _encoder ??= new DataWriter();
         _rest = null;
-        encoder.MoveTo(this);
+        try
+        {
+            encoder.Begin(Math.Min(rest.Length, PartBytes));
+            rest.WriteNext(encoder, PartBytes);
+            encoder.MoveTo(this);
+        }
+        catch
+        {
+            (_rest, _isBroken) = (rest, true);
+            encoder.Clear();
+            throw;
+        }
+
         _rest = rest.Length > 0 ? rest : null;
     }
 

@@ -51,7 +51,7 @@ internal sealed partial class Http2Connection
         (_connection, _application, _limits, _clock) = (connection, application, limits, clock);
         _input = connection.Transport.Input;
         Memory = ClientMemory.Of(connection, limits.Memory, clock);
-        Output = new Http2Output(connection.Transport.Output, Memory, limits);
+        Output = new Http2Output(connection.Transport.Output, Memory, limits, FailOutput);
         _block = new HeaderBlockReader(Memory, application.KnownFields);
         _pings = new PingLimit(limits.PingMinTime);
         _keepAlive = new KeepAlive(limits.KeepAliveInterval, limits.KeepAliveTimeout, clock);
@@ -252,6 +252,19 @@ internal sealed partial class Http2Connection
         }
 
         Output.Disconnect();
+    }
+
+    /// <summary>Closes the connection because its output cannot continue. The output has changed only this connection's state.</summary>
+    private void FailOutput(Exception failure)
+    {
+        var isDisconnect = failure is IOException or InvalidOperationException or OperationCanceledException;
+        if (!isDisconnect)
+        {
+            _application.Failed(failure);
+        }
+
+        // Kestrel may run the pending read's continuation inside Abort, and this may be the reader's own thread.
+        ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Abort(), _connection, preferLocal: true);
     }
 
     private void SendSettings()

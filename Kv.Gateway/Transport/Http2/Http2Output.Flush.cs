@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Gateway.Http2;
 
@@ -103,22 +102,13 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
                 }
             }
         }
-        catch (Exception lost) when (lost is IOException or ConnectionAbortedException or InvalidOperationException or OperationCanceledException)
+        catch (Exception failure)
         {
-            EndFlush();                                        // the reader notices too, and ends the connection
+            Disconnect();
+            TakeOutput();
+            CompleteDrained();
+            failed(failure);                                   // a frame may be incomplete, and the client would wait for its rest
         }
-        catch (OutOfMemoryException)
-        {
-            EndFlush();
-            memory.Evict();                                    // a frame may be incomplete, and the client would wait for its rest
-        }
-    }
-
-    private void EndFlush()
-    {
-        Disconnect();
-        TakeOutput();
-        CompleteDrained();
     }
 
     /// <summary>Counts the buffers of a full socket while it blocks.</summary>

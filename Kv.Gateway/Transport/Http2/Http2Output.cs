@@ -13,7 +13,8 @@ namespace Kv.Gateway.Http2;
 /// </code>
 /// </remarks>
 /// <param name="memory">Accounts for the queued data.</param>
-internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory, Http2ConnectionLimits limits)
+/// <param name="failed">Closes the connection after a flush has failed.</param>
+internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory, Http2ConnectionLimits limits, Action<Exception> failed)
 {
     /// <summary>With this many bytes of ready frames, the client or its network is slow, and further data is queued on its stream.</summary>
     private const int ReadyHighWaterBytes = 64 * 1024;
@@ -49,6 +50,10 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
                 WriteData(stream, data);
                 WriteLast(stream, trailers);
             }
+            else
+            {
+                data.Clear();
+            }
         }
 
         FlushSoon();
@@ -74,6 +79,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         {
             if (stream.IsOutputOver || memory.IsEvicted)
             {
+                data.Clear();
                 return Task.FromCanceled(new CancellationToken(canceled: true));
             }
 

@@ -15,6 +15,6 @@ internal interface IHttp2Application
     /// <returns>Null when the response was already sent.</returns>
     Http2Stream? Begin(RequestHead head, Http2Connection connection, int stream);
 
-    /// <summary>Reports an unexpected exception from a request. Only that request's stream is reset.</summary>
+    /// <summary>Reports an unexpected exception from a request. Only its stream is reset, or its connection closed.</summary>
     void Failed(Exception failure);
 }

@@ -181,10 +181,17 @@ internal sealed class JsonResponse(HttpContext http, MethodDescriptor method)
         }
 
         var bytes = message.Read();
-        var fields = new JsonMessageWriter(json, bytes, method.OutputType);
-        while (fields.WriteNext())
+        try
         {
-            yield return bytes.ArrayBytes;                     // the transport counts the message itself
+            var fields = new JsonMessageWriter(json, bytes, method.OutputType);
+            while (fields.WriteNext())
+            {
+                yield return bytes.ArrayBytes;                 // the transport counts the message itself
+            }
+        }
+        finally
+        {
+            bytes.Clear();
         }
 
         if (IsStream)

@@ -18,7 +18,16 @@ internal sealed class MessageSerializer : SerializationContext
     {
         var own = _own ??= new MessageSerializer();
         own.SetPayloadLength(0);
-        marshaller.ContextualSerializer(message, own);
+        try
+        {
+            marshaller.ContextualSerializer(message, own);
+        }
+        catch
+        {
+            own._data.Clear();
+            throw;
+        }
+
         var prefix = own._data.First;
         prefix[0] = 0;                                         // not compressed
         BinaryPrimitives.WriteInt32BigEndian(prefix[1..], own._data.Length - MessagePrefix.Bytes);

@@ -318,6 +318,20 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
         await Eventually.HoldsAsync(() => _connection.ConnectionClosed.IsCancellationRequested);
     }
 
+    [Theory]
+    [InlineData(typeof(IOException))]
+    [InlineData(typeof(ArgumentException))]
+    public async Task A_connection_is_closed_if_its_response_cannot_be_encoded(Type failure)
+    {
+        _application.HoldsData = true;
+        await SendAsync([.. _preface, .. Request(1, 1)]);
+        await _application.HoldsOne.Task;
+
+        _application.Answer(new Zeros(100_000) { Failure = (Exception)Activator.CreateInstance(failure)! });
+
+        await Eventually.HoldsAsync(() => _connection.ConnectionClosed.IsCancellationRequested);
+    }
+
     [Fact]
     public async Task A_long_field_in_many_pieces_is_read_a_few_times_only()
     {

@@ -13,6 +13,7 @@ using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Kestrel;
 using Kv.Testing;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
@@ -53,9 +54,10 @@ public sealed class ServiceHost : IAsyncDisposable
     /// <param name="pages">Handles requests that are not gRPC calls.</param>
     /// <param name="memoryBytes">Memory limit for all clients together.</param>
     /// <param name="maxStreams">Requests that a connection may have open.</param>
+    /// <param name="onConnection">Runs before each HTTP/2 connection is served.</param>
     public static async Task<ServiceHost> StartAsync(
         Action<ServiceBinderBase> bind, int maxReceiveBytes = 1024 * 1024, RequestDelegate? pages = null,
-        long memoryBytes = long.MaxValue, uint maxStreams = uint.MaxValue, TimeProvider? clock = null)
+        long memoryBytes = long.MaxValue, uint maxStreams = uint.MaxValue, TimeProvider? clock = null, Action? onConnection = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -63,15 +65,17 @@ public sealed class ServiceHost : IAsyncDisposable
         var memory = new ResponseMemory(() => memoryBytes);
         var limits = new Http2ConnectionLimits(maxStreams, TimeSpan.Zero, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, memory);
         builder.WebHost.ConfigureKestrel(kestrel =>
-            kestrel.Listen(
-                IPAddress.Loopback, 0,
-                listen => listen.Use(next =>
-                    ProtocolSniffer.Use(
-                        next, connection => new Http2Connection(connection, gateway!, limits, clock ?? TimeProvider.System).RunAsync(), TimeProvider.System))));
+            kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Use(next => ProtocolSniffer.Use(next, ServeAsync, TimeProvider.System))));
         var app = builder.Build();
         gateway = new Http2Dispatcher(ServerOf(bind, maxReceiveBytes), NullLogger.Instance) { Pipeline = pages ?? TextResponses.NotFound };
         await app.StartAsync();
         return new ServiceHost(app, memory);
+
+        Task ServeAsync(ConnectionContext connection)
+        {
+            onConnection?.Invoke();
+            return new Http2Connection(connection, gateway!, limits, clock ?? TimeProvider.System).RunAsync();
+        }
     }
 
     /// <summary>Binds the methods of services to a stub member.</summary>
