@@ -17,6 +17,7 @@ internal sealed class SnapshotStream(KvStream<SnapshotResponse> source) : Stream
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private ReadOnlyMemory<byte> _unread;
+    private Task? _filling;
     private bool _hasDatabase;
     private bool _isWhole;
 
@@ -61,7 +62,9 @@ internal sealed class SnapshotStream(KvStream<SnapshotResponse> source) : Stream
             return 0;
         }
 
-        await FillAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        var filling = _filling ??= FillAsync();                // a cancelled read leaves it running for the next
+        await filling.WaitAsync(cancellationToken).ConfigureAwait(false);
+        _filling = null;
         var count = Math.Min(buffer.Length, _unread.Length);
         _unread[..count].CopyTo(buffer);
         _unread = _unread[count..];

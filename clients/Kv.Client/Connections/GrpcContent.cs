@@ -1,8 +1,8 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Http.Headers;
 using Google.Protobuf;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Client.Connections;
 
@@ -40,7 +40,7 @@ internal sealed class GrpcContent : HttpContent
     {
         _hasStarted = true;
         var size = _message.CalculateSize();
-        var buffer = ArrayPool<byte>.Shared.Rent(PrefixBytes + size);
+        var buffer = Pool.Rent<byte>(PrefixBytes + size);
         try
         {
             buffer[0] = 0;
@@ -50,7 +50,7 @@ internal sealed class GrpcContent : HttpContent
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            Pool.Return(buffer);
         }
 
         if (!_open.IsCompleted)

@@ -1,9 +1,9 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Client.Connections;
 
@@ -13,11 +13,20 @@ internal sealed class GrpcResponse : IDisposable
     private const int FirstBufferBytes = 16 * 1024;
     private readonly HttpResponseMessage _response;
     private readonly Stream _body;
-    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(FirstBufferBytes);
+    private byte[] _buffer = Pool.Rent<byte>(FirstBufferBytes);
     private int _read;
     private int _end;
+    private BufferUse _use;
 
     private GrpcResponse(HttpResponseMessage response, Stream body) => (_response, _body) = (response, body);
+
+    /// <summary>A caller may abandon a read and dispose the response. The buffer is then returned when that read has ended.</summary>
+    private enum BufferUse
+    {
+        Idle,
+        Reading,
+        Disposed,
+    }
 
     public int MaxMessageBytes { get; set; } = int.MaxValue;
 
@@ -39,31 +48,43 @@ internal sealed class GrpcResponse : IDisposable
     public async ValueTask<T?> ReadAsync<T>(MessageParser<T> parser, CancellationToken cancellationToken)
         where T : class, IMessage<T>
     {
-        while (true)
+        var use = Interlocked.CompareExchange(ref _use, BufferUse.Reading, BufferUse.Idle);
+        ObjectDisposedException.ThrowIf(use != BufferUse.Idle, this);
+        try
         {
-            var left = _end - _read;
-            var size = GrpcContent.PrefixBytes + (left < GrpcContent.PrefixBytes ? 0 : BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_read + 1)));
-            if (left >= size && left > 0)
+            while (true)
             {
-                var message = parser.ParseFrom(_buffer.AsSpan(_read, size)[GrpcContent.PrefixBytes..]);
-                _read += size;
-                return message;
-            }
+                var left = _end - _read;
+                var size = GrpcContent.PrefixBytes + (left < GrpcContent.PrefixBytes ? 0 : BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_read + 1)));
+                if (left >= size && left > 0)
+                {
+                    var message = parser.ParseFrom(_buffer.AsSpan(_read, size)[GrpcContent.PrefixBytes..]);
+                    _read += size;
+                    return message;
+                }
 
-            if (size > MaxMessageBytes)
+                if (size > MaxMessageBytes)
+                {
+                    throw new RpcException(new Status(StatusCode.ResourceExhausted, "the response exceeds the client's page size"));
+                }
+
+                MakeRoom(size);
+                var count = await _body.ReadAsync(_buffer.AsMemory(_end), cancellationToken).ConfigureAwait(false);
+                if (count == 0)
+                {
+                    ThrowUnlessOk();
+                    return null;
+                }
+
+                _end += count;
+            }
+        }
+        finally
+        {
+            if (Interlocked.CompareExchange(ref _use, BufferUse.Idle, BufferUse.Reading) == BufferUse.Disposed)
             {
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, "the response exceeds the client's page size"));
+                Pool.Return(_buffer);
             }
-
-            MakeRoom(size);
-            var count = await _body.ReadAsync(_buffer.AsMemory(_end), cancellationToken).ConfigureAwait(false);
-            if (count == 0)
-            {
-                ThrowUnlessOk();
-                return null;
-            }
-
-            _end += count;
         }
     }
 
@@ -71,10 +92,9 @@ internal sealed class GrpcResponse : IDisposable
     public void Dispose()
     {
         _response.Dispose();
-        if (_buffer.Length > 0)
+        if (Interlocked.Exchange(ref _use, BufferUse.Disposed) == BufferUse.Idle)
         {
-            ArrayPool<byte>.Shared.Return(_buffer);
-            _buffer = [];
+            Pool.Return(_buffer);
         }
     }
 
@@ -82,7 +102,7 @@ internal sealed class GrpcResponse : IDisposable
     private void MakeRoom(int size)
     {
         var left = _end - _read;
-        var target = size > _buffer.Length ? ArrayPool<byte>.Shared.Rent(size) : _buffer;
+        var target = size > _buffer.Length ? Pool.Rent<byte>(size) : _buffer;
         if (_read > 0 || target != _buffer)
         {
             _buffer.AsSpan(_read, left).CopyTo(target);
@@ -91,8 +111,9 @@ internal sealed class GrpcResponse : IDisposable
 
         if (target != _buffer)
         {
-            ArrayPool<byte>.Shared.Return(_buffer);
+            var smaller = _buffer;
             _buffer = target;
+            Pool.Return(smaller);
         }
     }
 
