@@ -97,10 +97,13 @@ internal static class GatewayProcess
         }
 
         KvLoggerActor.Use(KvNode.SystemName, sink);
+        var outOfMemory = NodeExitReason.OutOfMemory().Reason;
+        using var memoryWatch = OutOfMemoryWatch.OfProcess(outOfMemory, stack => log.RanOutOfMemory(outOfMemory, stack));
+        AppDomain.CurrentDomain.UnhandledException += (_, unhandled) => EndWithFailure(log, (Exception)unhandled.ExceptionObject);
         using var traces = options.Tracing is { } tracing ? TraceExporter.Start(tracing) : null;
         try
         {
-            var exit = await RunMemberAsync(options, logs, log, signals, started).ConfigureAwait(false);
+            var exit = await RunMemberAsync(options, logs, log, signals, memoryWatch, started).ConfigureAwait(false);
             exit.LogReason?.Invoke();                          // after the shutdown, so that the reason is the last line of the log
             return exit.Code;
         }
@@ -122,13 +125,22 @@ internal static class GatewayProcess
         }
     }
 
+    /// <summary>Ends the process with a line of the log. The runtime would print plain text and abort.</summary>
+    private static void EndWithFailure(ILogger log, Exception unhandled)
+    {
+        log.NodeFailed(unhandled);
+        ThisProcess.EndWith(1);
+    }
+
     /// <summary>Runs the member from its start to its stop.</summary>
-    private static async Task<Exit> RunMemberAsync(KvServerOptions options, KvLoggerProvider logs, ILogger log, StopSignals signals, long started)
+    private static async Task<Exit> RunMemberAsync(
+        KvServerOptions options, KvLoggerProvider logs, ILogger log, StopSignals signals, OutOfMemoryWatch memoryWatch, long started)
     {
         var clock = TimeProvider.System;
         var setup = new MemberSetup(options, new NodeHandle(), new NodeMetrics(new MetricsRegistry()), logs, log);
         await using var member = new MemberHost(setup);
         await member.StartAsync(services => StartNodeAsync(setup, member.Built, services)).ConfigureAwait(false);
+        memoryWatch.ExtensionAssemblies = member.Node.ExtensionAssemblies;
         if (await member.PublishAsync(interrupted: signals.Received).ConfigureAwait(false) is { } failure)
         {
             return signals.Received.IsCompleted ? Exit.Success

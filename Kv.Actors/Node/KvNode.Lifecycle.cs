@@ -107,6 +107,14 @@ public sealed partial class KvNode
         await UnlockAfterAsync(storage.UnfinishedSaves).ConfigureAwait(false);
     }
 
+    /// <summary>Ends the node after a failure outside its actors. It takes no further part in the cluster; its owner still disposes it.</summary>
+    internal void Fail(NodeExitReason reason)
+    {
+        _setup.Ended.TrySetResult(reason);
+        System.Stop(_parts.Actors.Raft);
+        System.Stop(_parts.Actors.Store);
+    }
+
     /// <summary>Unlocks the data directory when a checkpoint has ended, which would otherwise write and delete files beside the next node.</summary>
     private async Task UnlockAfterAsync(Task checkpoint)
     {

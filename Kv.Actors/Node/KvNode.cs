@@ -234,6 +234,9 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <returns>Whether the exception came from an extension, so that the process can continue.</returns>
     public bool TakeUnhandled(Exception failure) => _extensions.TakeUnhandled(failure);
 
+    /// <summary>The names of the assemblies that have the extensions.</summary>
+    internal IReadOnlyList<string?> ExtensionAssemblies => [.. _extensions.Types.Select(static extension => extension.Actor.Assembly.GetName().Name)];
+
     /// <summary>Replicates a request and returns the result of applying it, or the error if it was not accepted.</summary>
     /// <remarks>The caller may continue on the store's thread, and must not block there. Applications use <see cref="Context"/> instead.</remarks>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>

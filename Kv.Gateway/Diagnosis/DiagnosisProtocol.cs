@@ -81,7 +81,7 @@ internal sealed class DiagnosisProtocol : IProtocol
                 _publisher.Publish(FindingRules.Find(Cluster.FactsOf(reports)));
             }
         }
-        catch (Exception failure)                              // catch all: a lack of files or memory must not end the checks
+        catch (Exception failure)                              // catch all: the checks only read, and a lack of files must not end them
         {
             _context.Log.DiagnosisFailed(failure);
         }

@@ -84,6 +84,14 @@ public static partial class Log
     public static void NodeEnded(this ILogger log, string reason) =>
         Write(log, LogLevel.Critical, 140, "the node has failed; stopping the process", [("error", reason)]);
 
+    /// <summary>Logs that the member stops for lack of memory, with the stack of the allocation if it is known.</summary>
+    public static void RanOutOfMemory(this ILogger log, string reason, System.Diagnostics.StackTrace? stack) =>
+        Write(log, LogLevel.Critical, 197, "the node has failed; stopping the process", [("error", reason), ("stacktrace", stack?.ToString() ?? "")]);
+
+    /// <summary>Logs that an embedded member stops for lack of memory. Its application continues.</summary>
+    public static void EmbeddedRanOutOfMemory(this ILogger log, string reason, System.Diagnostics.StackTrace? stack) =>
+        Write(log, LogLevel.Critical, 198, "the member has failed", [("error", reason), ("stacktrace", stack?.ToString() ?? "")]);
+
     /// <summary>Logs that the process ends as a normal step of the member's repair.</summary>
     public static void RestartRepairs(this ILogger log, string reason) =>
         Write(log, LogLevel.Warning, 141, "this member stops to be repaired; start it again", [("reason", reason)]);

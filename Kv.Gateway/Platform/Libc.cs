@@ -23,6 +23,7 @@ internal static partial class Libc
     private const int Append = 0x400;                          // O_APPEND
     private const int CloseOnExec = 1;                         // FD_CLOEXEC
     private const int SetHugePagesDisabled = 41;               // PR_SET_THP_DISABLE
+    private const short Writable = 4;                          // POLLOUT
     private const nint DefaultAction = 0, IgnoreAction = 1;    // SIG_DFL, SIG_IGN
 
     /// <summary>Makes glibc return the freed memory between its allocations to the system. Other C libraries do that by themselves.</summary>
@@ -98,8 +99,15 @@ internal static partial class Libc
     /// <summary>Waits until a non-blocking descriptor accepts bytes again.</summary>
     public static void WaitUntilWritable(int descriptor)
     {
-        var wanted = new Wanted { Descriptor = descriptor, Events = 4 };    // POLLOUT
+        var wanted = new Wanted { Descriptor = descriptor, Events = Writable };
         _ = Poll(ref wanted, 1, Timeout.Infinite);
+    }
+
+    /// <summary>Whether a descriptor accepts bytes now.</summary>
+    public static bool IsWritable(int descriptor)
+    {
+        var wanted = new Wanted { Descriptor = descriptor, Events = Writable };
+        return Poll(ref wanted, 1, 0) > 0;
     }
 
     /// <summary>Gives the calling thread (on Linux only that one) the lowest priority of ordinary threads; see nice(2).</summary>

@@ -16,6 +16,7 @@ using Kv.Actors.Settings;
 using Kv.Client.Hosting;
 using Kv.Gateway;
 using Kv.Gateway.Config;
+using Kv.Gateway.Hosting;
 using Kv.Gateway.Logging;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
@@ -147,6 +148,7 @@ internal sealed class EmbeddedMember
         await ServeAsync(member, host => StartNodeAsync(system, host with { WaitsForDirectory = log.WaitingForDirectory, Stopping = stopping }, logs))
             .ConfigureAwait(false);
         var node = _node = member.Node;
+        system.RegisterOnTermination(WatchMemory(node, log).Dispose);
         var closing = new Lazy<Task>(() => CloseAsync(member));
         Stop(CoordinatedShutdown.PhaseServiceUnbind, "kv-clients", () => closing.Value);
         if (_cluster is null)
@@ -199,6 +201,19 @@ internal sealed class EmbeddedMember
         : options.TakeOver is not null ? "does not take over a running etcd: use kvactors for that"
         : options.Tracing is not null ? "does not export traces: remove kv.tracing"
         : null;
+
+    /// <summary>Ends the member, and so fails its health check, if its own code runs out of memory.</summary>
+    private static OutOfMemoryWatch WatchMemory(KvNode node, ILogger log)
+    {
+        var end = NodeExitReason.OutOfMemory();
+        var watch = OutOfMemoryWatch.OfEmbeddedMember(end.Reason, stack =>
+        {
+            node.Fail(end);
+            log.EmbeddedRanOutOfMemory(end.Reason, stack);
+        });
+        watch.ExtensionAssemblies = node.ExtensionAssemblies;
+        return watch;
+    }
 
     /// <summary>Runs the stages of the start. A failure disposes the member.</summary>
     private static async Task ServeAsync(MemberHost member, Func<HostServices, Task<KvNode>> startNode)

@@ -75,10 +75,16 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
             return PartFailed(part, failure.Message);
         }
 
-        var remedy = $"The heap limit is {MemoryBudget.OfProcess.HeapBytes >> 20} MiB: give this member more memory, at least as much as the other members";
-        return PartFailed(part, $"{failure.Message} {remedy}");
+        return PartFailed(part, $"{failure.Message} {MoreMemory()}");
     }
+
+    /// <summary>An allocation has failed in code that was not prepared for it.</summary>
+    internal static NodeExitReason OutOfMemory() => new(
+        $"the member has run out of memory (OutOfMemoryException), and stops so that it cannot serve or store wrong data. {MoreMemory()}");
 
     /// <summary>A part of the node has stopped unexpectedly.</summary>
     public static NodeExitReason PartEnded(string part) => new($"The node stopped because a part of it ended: {part}.");
+
+    private static string MoreMemory() =>
+        $"The heap limit is {MemoryBudget.OfProcess.HeapBytes >> 20} MiB: give this member more memory, at least as much as the other members";
 }

@@ -8,6 +8,7 @@ using Kv.Actors.Protos.Internal;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.Tenants.Admission;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Requests;
 
@@ -88,7 +89,18 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int max
     {
         header.Id = waiting.NextId().Value;
         request.Header = header;
-        var proposal = new Proposal<TResponse>(request, MonotonicTime.Now(clock), RequestEncoder.Encode(request, _memory)) { RequiredTerm = term, Turn = turn };
+        ReadOnlyMemory<byte> encoded;
+        try
+        {
+            encoded = RequestEncoder.Encode(request, _memory);
+        }
+        catch (ArrayRefusedException)                          // as an error, so that the gate ends the turn and releases what it has reserved
+        {
+            answer = Task.FromResult<Outcome<TResponse>>(KvError.RequestTooManyRequests);
+            return KvError.RequestTooManyRequests;
+        }
+
+        var proposal = new Proposal<TResponse>(request, MonotonicTime.Now(clock), encoded) { RequiredTerm = term, Turn = turn };
         // A takeover step may contain the largest request that the other etcd accepted, plus the changes before it.
         var maxBytes = request.BodyCase == InternalRaftRequest.BodyOneofCase.Takeover ? RequestValidation.MaxMessageBytes(maxRequestBytes) : maxRequestBytes;
         answer = proposal.Answered;

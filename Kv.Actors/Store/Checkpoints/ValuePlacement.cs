@@ -242,7 +242,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         {
             MoveToLog(root, log);
         }
-        catch (OutOfMemoryException)                           // a small heap can refuse the buffer for a large record; the next move includes these values
+        catch (ArrayRefusedException)                          // a small heap can refuse the buffer for a large record; the next move includes these values
         {
             FullCollection.Begin();
         }

@@ -1,5 +1,6 @@
 using Kv.Actors.ZooKeeperTree;
 using Kv.Actors.ZooKeeperTree.Wire;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -100,7 +101,7 @@ internal sealed partial class ClientConnection
             _output.EnsureRoom(bytes + SendBytes);             // with room for notifications and new children
             return true;
         }
-        catch (OutOfMemoryException)                           // a small heap can refuse one large array although the limits are kept
+        catch (ArrayRefusedException)                          // a small heap can refuse one large array although the limits are kept
         {
             Hold(-bytes);
             return false;
