@@ -26,6 +26,9 @@ internal sealed class TenantHistory
         _full = new FullTenants(_claims);
     }
 
+    /// <inheritdoc cref="EarlyCompaction.Interval"/>
+    public TimeSpan MemoryInterval => _early.Interval;
+
     private StoreRoot Root => _node.Setup.Member.PublishedState.Current;
 
     private MonotonicTime Now => MonotonicTime.Now(_node.Setup.Shared.Clock);
@@ -71,6 +74,11 @@ internal sealed class TenantHistory
             if (early is not null && early.Revision > (target?.Revision ?? 0))
             {
                 _node.Logger(nameof(TenantHistory)).Warning(EarlyCompaction.Warning, [("revision", early.Revision)]);
+                if (_early.LargeChangeUpTo(early.Revision) is { } large)
+                {
+                    _node.Logger(nameof(TenantHistory)).Warning(EarlyCompaction.LargeChangeWarning, [("revision", early.Revision), ("change-revision", large)]);
+                }
+
                 target = early;
             }
 

@@ -11,10 +11,12 @@ internal sealed class TenantsActor : HandlerActor, IWithTimers
     private static readonly TimeSpan _activityInterval = TimeSpan.FromMilliseconds(250), _historyInterval = TimeSpan.FromSeconds(1);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly TenantHistory _history;
     private HashSet<(string Tenant, string? Claimant)> _logged = [];
 
     public TenantsActor(Action shareActivity, TenantHistory history)
     {
+        _history = history;
         Receive<ActivityDue>(_ => shareActivity());
         Receive<HistoryDue>(_ => history.MaintainAsync().PipeTo(Self, success: static full => new Maintained(full)));
         Receive<Maintained>(done =>
@@ -40,7 +42,11 @@ internal sealed class TenantsActor : HandlerActor, IWithTimers
         Self.Tell(new HistoryDue());
     }
 
-    private void ScheduleHistory() => Timers.StartSingleTimer(nameof(HistoryDue), new HistoryDue(), _historyInterval);
+    private void ScheduleHistory()
+    {
+        var interval = _history.MemoryInterval < _historyInterval ? _history.MemoryInterval : _historyInterval;
+        Timers.StartSingleTimer(nameof(HistoryDue), new HistoryDue(), interval);
+    }
 
     private void LogNew(IReadOnlyList<FullTenant> full)
     {

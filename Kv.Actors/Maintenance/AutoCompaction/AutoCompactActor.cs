@@ -16,8 +16,6 @@ namespace Kv.Actors.AutoCompaction;
 /// <summary>Runs <see cref="AutoCompactor"/> and <see cref="EarlyCompaction"/> by timers, and proposes the compactions that they decide on.</summary>
 internal sealed class AutoCompactActor : HandlerActor, IWithTimers
 {
-    private static readonly TimeSpan _memoryInterval = TimeSpan.FromSeconds(2);
-
     private readonly AutoCompactor _compactor;
     private readonly EarlyCompaction _early = new();
     private readonly KvSettings _settings;
@@ -39,6 +37,7 @@ internal sealed class AutoCompactActor : HandlerActor, IWithTimers
         Receive<Check>(_ => CheckNow());
         Receive<Compacted>(Done);
         Receive<CheckMemory>(_ => CompactEarly());
+        Receive<CompactedEarly>(_ => ScheduleMemoryCheck());
     }
 
     /// <inheritdoc/>
@@ -51,7 +50,7 @@ internal sealed class AutoCompactActor : HandlerActor, IWithTimers
         CheckNow();
         if (_settings.CompactsEarly)
         {
-            Timers.StartPeriodicTimer(nameof(CheckMemory), new CheckMemory(), _memoryInterval);
+            ScheduleMemoryCheck();
         }
     }
 
@@ -60,12 +59,23 @@ internal sealed class AutoCompactActor : HandlerActor, IWithTimers
     {
         var (root, raft) = (_published.Current, _status.Raft);
         var limit = _settings.KeyCapacity.InCluster(root.Members, _status.Self);
-        if (_early.Decide(root, limit, MonotonicTime.Now(_clock)) is { } revision && raft.IsLeader && root.AppliedTerm == raft.Term)
+        if (_early.Decide(root, limit, MonotonicTime.Now(_clock)) is not { } revision || !raft.IsLeader || root.AppliedTerm != raft.Term)
         {
-            _log.Warning(EarlyCompaction.Warning, [("revision", revision), ("key-memory-bytes", root.Kv.Stats.KeyMemoryBytes), ("limit-bytes", limit.Bytes)]);
-            _ = _proposer.ProposeOwnAsync<CompactionResponse>(new InternalRaftRequest { Compaction = new() { Revision = revision } }, raft.Term);
+            ScheduleMemoryCheck();
+            return;
         }
+
+        _log.Warning(EarlyCompaction.Warning, [("revision", revision), ("key-memory-bytes", root.Kv.Stats.KeyMemoryBytes), ("limit-bytes", limit.Bytes)]);
+        if (_early.LargeChangeUpTo(revision) is { } large)
+        {
+            _log.Warning(EarlyCompaction.LargeChangeWarning, [("revision", revision), ("change-revision", large)]);
+        }
+
+        _proposer.ProposeOwnAsync<CompactionResponse>(new InternalRaftRequest { Compaction = new() { Revision = revision } }, raft.Term)
+            .PipeTo(Self, success: static _ => new CompactedEarly(), failure: static _ => new CompactedEarly());
     }
+
+    private void ScheduleMemoryCheck() => Timers.StartSingleTimer(nameof(CheckMemory), new CheckMemory(), _early.Interval);
 
     private void CheckNow()
     {
@@ -108,6 +118,8 @@ internal sealed class AutoCompactActor : HandlerActor, IWithTimers
     }
 
     private sealed record CheckMemory;
+
+    private sealed record CompactedEarly;
 
     private sealed record Compacted(long Revision, KvError Error);
 }

@@ -112,13 +112,8 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
     public SharedLimit LeaseLimitOf(StoreRoot root) =>
         settings.MaxLeases is { } number ? new SharedLimit(number) : new SharedLimit(KeyMemoryOf(root).MaxLeasesBeside(root.Kv.Stats), LeaseReservePart);
 
-    public TenantShare KeyMemoryShareOf(StoreRoot root, Tenant tenant)
-    {
-        var limit = KeyMemoryOf(root);
-        var used = limit.UsedBy(root.Kv.Stats);
-        var own = Math.Min(used, root.TenantSpace.MemoryBytesOf(tenant));      // the limit counts some tombstones only in part
-        return TenantShare.Of(limit.Bytes, used, own);
-    }
+    public TenantShare KeyMemoryShareOf(StoreRoot root, Tenant tenant) =>
+        TenantShare.OfKeyMemory(KeyMemoryOf(root), root.Kv.Stats, root.TenantSpace.MemoryBytesOf(tenant));
 
     public TenantShare LeaseShareOf(StoreRoot root, Tenant tenant, in LeaseCounts counts = default) =>
         TenantShare.Of(LeaseLimitOf(root).Total, root.Kv.Stats.Leases + counts.Pending, root.TenantSpace.LeasesOf(tenant) + counts.PendingOfTenant);

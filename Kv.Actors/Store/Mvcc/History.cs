@@ -41,6 +41,9 @@ public readonly struct History
     /// <summary>Returns the revision of a change without creating an object for it.</summary>
     internal Revision RevisionAt(int index) => ChunkOf(index).RevisionAt((_start + index) & Mask);
 
+    /// <inheritdoc cref="HistoryChunk.IsPacked"/>
+    internal bool IsPacked(int index) => ChunkOf(index).IsPacked((_start + index) & Mask);
+
     /// <inheritdoc cref="HistoryChunk.CreatesOrDeletes"/>
     internal bool CreatesOrDeletes(int index) => ChunkOf(index).CreatesOrDeletes((_start + index) & Mask);
 

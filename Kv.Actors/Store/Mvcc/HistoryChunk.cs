@@ -56,6 +56,9 @@ internal sealed class HistoryChunk
 
     public Revision RevisionAt(int index) => Volatile.Read(ref _entries[index]) is KeyVersion change ? change.Revision : _fields!.RevisionOf(RowOf(index));
 
+    /// <summary>Whether a change is packed. A key's newest version never is.</summary>
+    public bool IsPacked(int index) => Volatile.Read(ref _entries[index]) is not KeyVersion;
+
     /// <summary>Whether a change alters the number of live keys.</summary>
     public bool CreatesOrDeletes(int index) => (_createsOrDeletes[index / WordBits] & BitOf(index)) != 0;
 

@@ -1,3 +1,6 @@
+using Kv.Actors.Mvcc;
+using Kv.Actors.State;
+
 namespace Kv.Actors.Tenants.Admission;
 
 /// <summary>A tenant's share of a limit: seven eighths of what all others leave. So no number of tenants uses the limit up.</summary>
@@ -20,5 +23,12 @@ internal readonly record struct TenantShare(long Used, long Size)
         var others = Math.Max(0, total - own);                 // the tenant's counter may be ahead of the total
         var left = Math.Max(0, limit - others);
         return new TenantShare(own, left - (left / FreePart));
+    }
+
+    /// <param name="ownBytes">The memory of the tenant's keys and their versions.</param>
+    public static TenantShare OfKeyMemory(KeyMemoryLimit limit, in MvccStats stats, long ownBytes)
+    {
+        var used = limit.UsedBy(stats);
+        return Of(limit.Bytes, used, Math.Min(used, ownBytes));     // the limit counts some tombstones only in part
     }
 }

@@ -38,6 +38,15 @@ internal sealed class RevisionSamples
     {
         var step = Math.Max(1, (long)age.TotalNanoseconds / 10);
         var cutoff = now.Nanoseconds - (now.Nanoseconds % step) - (long)age.TotalNanoseconds;
-        return _samples.FindLast(sample => sample.At.Nanoseconds <= cutoff).Revision;
+        return RevisionAt(cutoff);
     }
+
+    /// <summary>Returns the newest revision that is known to be at least so old; 0 if there is none.</summary>
+    public long At(TimeSpan age, MonotonicTime now) => RevisionAt(now.Nanoseconds - (long)age.TotalNanoseconds);
+
+    /// <summary>Enumerates the revisions from the oldest, each with the time since the one before. That is zero for the first.</summary>
+    public IEnumerable<(long Revision, TimeSpan Duration)> Intervals() =>
+        _samples.Select((sample, index) => (sample.Revision, sample.At.Since(_samples[Math.Max(0, index - 1)].At)));
+
+    private long RevisionAt(long nanoseconds) => _samples.FindLast(sample => sample.At.Nanoseconds <= nanoseconds).Revision;
 }

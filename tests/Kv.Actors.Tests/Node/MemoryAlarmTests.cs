@@ -5,6 +5,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Tests.Extensions;
 using Kv.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -86,6 +87,30 @@ public sealed class MemoryAlarmTests : IAsyncDisposable
             return AlarmsOf("a").Count == 0;
         });
         await _cluster.PutAsync("a", "k", "v");
+    }
+
+    [Fact]
+    public async Task An_early_compaction_that_has_to_pass_a_large_delete_says_so()
+    {
+        var node = await _cluster.StartAsync("a", ["a"], more: LogLines.Hocon);
+        for (var number = 0; number < 64; number++)
+        {
+            await _cluster.PutAsync("a", $"k{number}", "v");
+        }
+
+        var all = new InternalRaftRequest { DeleteRange = new DeleteRangeRequest { Key = Text("\0"), RangeEnd = Text("\0") } };
+        Assert.True((await node.ProposeAsync<DeleteRangeResponseEncoder>(all)).Ok);
+        var logged = new LogLines(node.System).HasAsync("writes are about to stop: compacting past a large delete");
+        var (settings, clock) = (node.Settings with { AutoCompactionRevisions = 1_000_000 }, new FakeTimeProvider());
+
+        node.System.ActorOf(Props.Create(() => new AutoCompactActor(settings, node.Setup.Proposer, node.Status, node.PublishedState, clock)));
+
+        await Eventually.HoldsAsync(() =>
+        {
+            clock.Advance(TimeSpan.FromMinutes(1));
+            return logged.IsCompleted;
+        });
+        await logged;
     }
 
     private AlarmSet AlarmsOf(string name) => _cluster[name].PublishedState.Current.Alarms;

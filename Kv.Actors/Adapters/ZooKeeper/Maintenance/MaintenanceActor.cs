@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Actors.Messaging;
+using Kv.Actors.Tenants.Claims;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Maintenance;
 
@@ -51,12 +52,17 @@ internal sealed class MaintenanceActor : HandlerActor, IWithTimers
     {
         switch (await tree.CompactAsync().ConfigureAwait(false))
         {
-            case (var revision, { } claim):
+            case (var revision, { } claim, var passed):
                 log.Warning(
                     "compacted claimed history, because ZooKeeper's writes have nearly filled the store",
                     [("revision", revision), ("claimed-by", claim.Claimant)]);
+                if (passed is { } large)
+                {
+                    log.Warning(EarlyCompaction.LargeChangeWarning, [("revision", revision), ("change-revision", large)]);
+                }
+
                 break;
-            case (var revision, null):
+            case (var revision, null, _):
                 log.Info("compacted the store, because ZooKeeper's history exceeds kv.zookeeper.max-history-bytes", [("revision", revision)]);
                 break;
         }

@@ -21,11 +21,16 @@ internal sealed class TreeMaintenance(ConnectionServices services)
         var maxBytes => new HistoryBudget(maxBytes),
     };
 
+    private readonly LargeChanges _largeChanges = new();
+
     /// <summary>Compacts the store if the tree's history exceeds its budget. Claimed history is kept while the store has room.</summary>
-    /// <returns>The revision, and the claim that it has overridden; null if nothing was compacted.</returns>
-    public async Task<(long Revision, HistoryClaim? Overridden)?> CompactAsync()
+    /// <remarks>That of a large change is kept in memory until writes are about to stop.</remarks>
+    /// <returns>The revision, the claim that it has overridden, and the large change that it has passed in that claim; null if nothing was compacted.</returns>
+    public async Task<(long Revision, HistoryClaim? Overridden, long? LargeChange)?> CompactAsync()
     {
-        var (node, root) = (services.Store.Node, services.Store.LocalState.Kv);
+        var (node, state) = (services.Store.Node, services.Store.LocalState);
+        var root = state.Kv;
+        _largeChanges.Samples.Add(services.Now, root.CurrentRevision);
         if (root.Get(TreeKeys.State) is null || !node.HasCurrentData)
         {
             return null;
@@ -39,9 +44,12 @@ internal sealed class TreeMaintenance(ConnectionServices services)
             return null;
         }
 
-        var hasRoom = HistoryBudget.HasRoom(root.Stats.SizeBytesWithoutEvents, node.Settings.QuotaBytes)
-            && HistoryBudget.HasRoom(root.Stats.KeyMemoryBytes, keyLimit);
-        var revision = claim is not null && hasRoom ? Math.Min(wanted, claim.Revision) : wanted;
+        var hasQuota = HistoryBudget.HasRoom(root.Stats.SizeBytesWithoutEvents, node.Settings.QuotaBytes);
+        var hasRoom = hasQuota && HistoryBudget.HasRoom(root.Stats.KeyMemoryBytes, keyLimit);
+        var overridesClaim = !hasRoom && claim?.Revision < wanted;
+        var large = overridesClaim ? _largeChanges.FindFirst(root, limit.Bytes, services.Now) : null;
+        var keepsLarge = large <= wanted && hasQuota && !EarlyCompaction.AreWritesAboutToStop(state, limit);
+        var revision = claim is not null && (hasRoom || keepsLarge) ? Math.Min(wanted, claim.Revision) : wanted;
         if (revision <= Math.Max(1, root.CompactRevision))
         {
             return null;
@@ -49,7 +57,8 @@ internal sealed class TreeMaintenance(ConnectionServices services)
 
         var compacted = await services.Store.CompactAsync(revision).ConfigureAwait(false);
         var overridden = claim?.Revision < revision ? claim : null;
-        return compacted.Ok ? (revision, overridden) : null;
+        var passed = overridden is not null && large <= revision ? large : null;
+        return compacted.Ok ? (revision, overridden, passed) : null;
     }
 
     /// <summary>Deletes empty containers and expired TTL nodes. O(containers and TTL nodes).</summary>
