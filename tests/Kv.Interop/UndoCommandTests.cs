@@ -75,6 +75,7 @@ public sealed class UndoCommandTests
         member.UseFlags("--quota-backend-bytes=1");
         await member.LaunchAsync();
         AssertEnds(1, "NOSPACE", await UndoAsync(member, ["--user=root:root", "app/a", "--to=5", "--yes"]));
+        AssertEnds(0, "bytes in the store's quota (1 bytes)", await UndoAsync(member, ["--user=root:root", "app/a", "--to=5", "--dry-run"]));
     }
 
     [InteropFact("etcdctl")]

@@ -29,6 +29,9 @@ internal sealed class UndoBatches(int maxTxnOps, int maxRequestBytes)
     public static bool WasWritten(TxnResponse response, int index, int count) =>
         count == 1 ? response.Succeeded : response.Responses[index].ResponseTxn.Succeeded;
 
+    /// <summary>Whether a write's keys and value alone exceed the size limit, so that it will be skipped.</summary>
+    public bool IsTooLarge(UndoStep step) => (2L * step.Key.Length) + (step.Old?.ValueLength ?? 0) > maxRequestBytes;
+
     /// <summary>Groups writes in their order. A write that exceeds the size limit forms its own batch, and the member decides whether it fits.</summary>
     public IEnumerable<List<UndoStep>> Pack(IEnumerable<UndoStep> writes)
     {

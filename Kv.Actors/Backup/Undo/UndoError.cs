@@ -21,4 +21,7 @@ internal enum UndoErrorKind
 
     /// <summary>Too many undos are running.</summary>
     Busy,
+
+    /// <summary>The writes do not fit into a limit.</summary>
+    NoSpace,
 }

@@ -11,5 +11,6 @@ internal sealed record UndoPlan(ulong Cluster, long To, long Revision, uint Chec
 /// <param name="Plan">Confirms the preview.</param>
 /// <param name="IsFromBackup">Whether the old state is compacted, and was read from the continuous backup.</param>
 /// <param name="IsPermitted">Whether the user may write all keys that the undo would write.</param>
+/// <param name="Fits">False if the writes would exceed a limit, which the notes then explain.</param>
 /// <param name="Notes">Sentences that the user should read before confirming.</param>
-internal sealed record UndoPreview(UndoPlan Plan, bool IsFromBackup, bool IsPermitted, IReadOnlyList<string> Notes);
+internal sealed record UndoPreview(UndoPlan Plan, bool IsFromBackup, bool IsPermitted, bool Fits, IReadOnlyList<string> Notes);

@@ -56,7 +56,10 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
 
             var isPermitted = await ScanAsync(() => Count(steps, tally, newest.Value.Access)).ConfigureAwait(false);
             var plan = new UndoPlan(store.Node.Status.Cluster.Value, target.Value.Revision, revision, tally.Checksum);
-            return new UndoPreview(plan, old.IsFromBackup, isPermitted, target.Value.Note is { } note ? [note, .. scope.Warnings] : scope.Warnings);
+            var writer = new UndoWriter(store, view.User, revision, tally);
+            var fit = isPermitted ? await writer.CheckAsync(steps, newest.Value.Root, plan.To).ConfigureAwait(false) : new UndoFit(null, []);
+            string?[] notes = [target.Value.Note, .. scope.Warnings, .. fit.Warnings, fit.Shortage];
+            return new UndoPreview(plan, old.IsFromBackup, isPermitted, Fits: fit.Shortage is null, [.. notes.OfType<string>()]);
         });
 
     /// <summary>Makes the writes of a preview. It may be repeated after an interruption: keys that already have their old state count as written.</summary>
@@ -104,7 +107,8 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
                 }
             }
 
-            var error = await new UndoWriter(store, view.User, revision, tally).WriteAsync(steps, caller.Aborted).ConfigureAwait(false);
+            var writer = new UndoWriter(store, view.User, revision, tally);
+            var error = await WriteIfFitsAsync(writer, steps, plan.To, caller.Aborted).ConfigureAwait(false);
             return error is null ? plan : error;
         });
 
@@ -179,6 +183,26 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
         {
             Interlocked.Decrement(ref _running);
         }
+    }
+
+    /// <summary>Checks the limits before the first write, and again to name the one that other clients have used up meanwhile.</summary>
+    private async Task<AdapterError?> WriteIfFitsAsync(UndoWriter writer, IEnumerable<UndoStep> steps, long to, CancellationToken cancel)
+    {
+        var fit = await writer.CheckAsync(steps, store.LocalState, to).ConfigureAwait(false);
+        if (fit.Shortage is not null)
+        {
+            return new UndoError(UndoErrorKind.NoSpace, fit.Shortage);
+        }
+
+        var error = await writer.WriteAsync(steps, cancel).ConfigureAwait(false);
+        if (error is not StoreError { Code: KvError.NoSpace or KvError.EventsFull or KvError.TenantHistoryClaimed })
+        {
+            return error;
+        }
+
+        var newest = await store.ReadLinearizableAsync(cancel).ConfigureAwait(false);
+        fit = await writer.CheckAsync(steps, newest.Ok ? newest.Value : store.LocalState, to).ConfigureAwait(false);
+        return new UndoError(UndoErrorKind.NoSpace, fit.Shortage ?? "A limit was reached, but the remaining keys fit now. Run the undo again.");
     }
 
     /// <summary>Names the cause of a timeout, if it is known.</summary>

@@ -4,6 +4,7 @@ using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.State;
 
 namespace Kv.Actors.Undo;
 
@@ -20,14 +21,25 @@ internal sealed class UndoWriter(StoreClient store, string user, long previewRev
 
     private readonly Dictionary<LeaseId, UndoAction> _refusedLeases = [];
 
+    private UndoBatches Batches => new(store.Node.Settings.MaxTxnOps, store.Node.Settings.MaxRequestBytes - Encoding.UTF8.GetByteCount(user));
+
+    /// <summary>Checks whether the steps that are still to be written in a state fit into its limits.</summary>
+    /// <param name="to">The revision to return to.</param>
+    public Task<UndoFit> CheckAsync(IEnumerable<UndoStep> steps, StoreRoot root, long to)
+    {
+        var (node, batches) = (store.Node, Batches);
+        var memory = node.Settings.KeyCapacity.InCluster(root.Members, node.Status.Self, other => node.Peers.ConnectedSince(other) is not null);
+        var limits = new UndoLimits(memory, node.Settings.QuotaBytes, node.Settings.EventQuotaBytes);
+        var writes = steps.Where(step => step.IsWrite && !HasChanged(step, root) && !batches.IsTooLarge(step) && !_refusedLeases.ContainsKey(step.Lease));
+        return RunAsync(() => limits.Check(root, batches.Pack(writes), to));
+    }
+
     /// <summary>Writes the steps.</summary>
     /// <returns>Null, or the error that ended the undo. The transactions before it remain.</returns>
     /// <exception cref="OperationCanceledException"><paramref name="cancel"/> was cancelled.</exception>
     public async Task<AdapterError?> WriteAsync(IEnumerable<UndoStep> steps, CancellationToken cancel)
     {
-        var settings = store.Node.Settings;
-        var limits = new UndoBatches(settings.MaxTxnOps, settings.MaxRequestBytes - Encoding.UTF8.GetByteCount(user));
-        using var batches = limits.Pack(RemainingWrites(steps)).GetEnumerator();
+        using var batches = Batches.Pack(RemainingWrites(steps)).GetEnumerator();
         while (await RunAsync(batches.MoveNext).ConfigureAwait(false))
         {
             cancel.ThrowIfCancellationRequested();
@@ -44,6 +56,8 @@ internal sealed class UndoWriter(StoreClient store, string user, long previewRev
         error is KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost or KvError.NoLeader or KvError.LeaderChanged
             or KvError.ProposalDropped or KvError.RequestTooManyRequests or KvError.AuthOldRevision;
 
+    private bool HasChanged(UndoStep step, StoreRoot root) => root.Kv.NewestChange(KeyRange.One(step.Key)) > previewRevision;
+
     /// <summary>Counts the steps that need no transaction, and returns the others.</summary>
     private IEnumerable<UndoStep> RemainingWrites(IEnumerable<UndoStep> steps)
     {
@@ -53,7 +67,7 @@ internal sealed class UndoWriter(StoreClient store, string user, long previewRev
             {
                 tally.Add(step);
             }
-            else if (store.LocalState.Kv.NewestChange(KeyRange.One(step.Key)) > previewRevision)
+            else if (HasChanged(step, store.LocalState))
             {
                 AddChanged(step);                              // also finds a key that was created and deleted again, which no condition can
             }

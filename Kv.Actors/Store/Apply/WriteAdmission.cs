@@ -56,8 +56,10 @@ internal static class WriteAdmission
     /// <param name="cost">What the request costs.</param>
     /// <param name="stats">Sizes of the store before it.</param>
     /// <param name="quotaBytes">Quota of the store; 0 or less is none.</param>
-    public static bool IsOverQuota(in WriteCost cost, in MvccStats stats, long quotaBytes) =>
-        quotaBytes > 0 && cost.Store > 0 && stats.SizeBytesWithoutEvents + cost.Store >= quotaBytes;
+    public static bool IsOverQuota(in WriteCost cost, in MvccStats stats, long quotaBytes) => quotaBytes > 0 && LeastQuota(cost, stats) > quotaBytes;
+
+    /// <summary>Returns the least quota that admits a request; 0 if it needs none.</summary>
+    public static long LeastQuota(in WriteCost cost, in MvccStats stats) => cost.Store > 0 ? stats.SizeBytesWithoutEvents + cost.Store + 1 : 0;
 
     /// <summary>
     /// Whether a request has events that exceed their quota. It is refused only where it is proposed, so that all members apply the same writes regardless of
@@ -67,7 +69,14 @@ internal static class WriteAdmission
     /// <param name="stats">Sizes of the store before it.</param>
     /// <param name="quotaBytes">Quota of persisted events; snapshots may exceed it by an eighth.</param>
     public static bool IsOverEventQuota(in WriteCost cost, in MvccStats stats, long quotaBytes) =>
-        cost.Persisted > 0 && stats.EventBytes + cost.Persisted > (cost.Events > 0 ? quotaBytes : quotaBytes + (quotaBytes / 8));
+        cost.Persisted > 0 && LeastEventQuota(cost, stats) > quotaBytes;
+
+    /// <summary>Returns the least quota of persisted events that admits a request; 0 if it needs none.</summary>
+    public static long LeastEventQuota(in WriteCost cost, in MvccStats stats)
+    {
+        var bytes = cost.Persisted > 0 ? stats.EventBytes + cost.Persisted : 0;
+        return cost.Events > 0 ? bytes : bytes - (bytes / 9);
+    }
 
     /// <summary>Whether a request concerns only this cluster itself, and not the data that it copies.</summary>
     private static bool IsOwn(InternalRaftRequest.BodyOneofCase body) =>

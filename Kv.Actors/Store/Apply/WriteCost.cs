@@ -27,16 +27,20 @@ internal readonly record struct WriteCost(long Store, long Events, long Snapshot
         };
     }
 
-    private static WriteCost Of(PutRequest put)
+    public static WriteCost OfPut(ReadOnlySpan<byte> key, int valueLength)
     {
-        var bytes = RequestValidation.PutCost(put);
-        return PersistenceKeys.AccountOf(put.Key.Span) switch
+        var bytes = RequestValidation.PutOverheadBytes + key.Length + valueLength;
+        return PersistenceKeys.AccountOf(key) switch
         {
             SpaceAccount.Events => new(0, bytes, 0),
             SpaceAccount.Snapshots => new(0, 0, bytes),
             _ => new(bytes, 0, 0),
         };
     }
+
+    public WriteCost Plus(in WriteCost other) => new(Store + other.Store, Events + other.Events, Snapshots + other.Snapshots);
+
+    private static WriteCost Of(PutRequest put) => OfPut(put.Key.Span, put.Value.Length);
 
     private static WriteCost Of(TxnRequest txn)
     {
@@ -46,7 +50,7 @@ internal readonly record struct WriteCost(long Store, long Events, long Snapshot
 
     private static WriteCost Of(RepeatedField<RequestOp> ops)
     {
-        var (store, events, snapshots) = (0L, 0L, 0L);
+        var sum = default(WriteCost);
         foreach (var op in ops)
         {
             var cost = op.RequestCase switch
@@ -55,9 +59,9 @@ internal readonly record struct WriteCost(long Store, long Events, long Snapshot
                 RequestOp.RequestOneofCase.RequestTxn => Of(op.RequestTxn),
                 _ => default,
             };
-            (store, events, snapshots) = (store + cost.Store, events + cost.Events, snapshots + cost.Snapshots);
+            sum = sum.Plus(cost);
         }
 
-        return new(store, events, snapshots);
+        return sum;
     }
 }

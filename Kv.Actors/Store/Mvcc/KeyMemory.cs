@@ -4,8 +4,8 @@ namespace Kv.Actors.Mvcc;
 
 /// <summary>Estimates the memory of keys and their versions, without the values. KeyMemoryTests compares it with the heap.</summary>
 /// <remarks>
-/// A key costs <see cref="OfSlot"/> once, and <see cref="OfVersion(KeyVersion)"/> for each version and tombstone. Unlike the size of the heap, the sum is the
-/// same after a restart and on every member.
+/// A key costs <see cref="OfSlot(object)"/> once, and <see cref="OfVersion(KeyVersion)"/> for each version and tombstone. Unlike the size of the heap, the
+/// sum is the same after a restart and on every member.
 /// </remarks>
 internal static class KeyMemory
 {
@@ -75,12 +75,14 @@ internal static class KeyMemory
     }
 
     /// <summary>Returns the memory of a <see cref="KeySlot"/> and its objects.</summary>
-    public static long OfSlot(object slot)
+    public static long OfSlot(object slot) => OfSlot(KeySlot.Oldest(slot), KeySlot.Newest(slot), KeySlot.Count(slot));
+
+    /// <inheritdoc cref="OfSlot(object)"/>
+    public static long OfSlot(KeyVersion oldest, KeyVersion newest, int versions)
     {
-        var newest = KeySlot.Newest(slot);
         var key = newest.Key;
-        var bytes = OfKey(key.Length, newest.Lease, KeySlot.Count(slot)) + OfObject(key, newest.ValueLength, newest.Lease);
-        return slot is KeyHistory { Oldest: var oldest } ? bytes + OfObject(key, oldest.ValueLength, oldest.Lease) : bytes;
+        var bytes = OfKey(key.Length, newest.Lease, versions) + OfObject(key, newest.ValueLength, newest.Lease);
+        return versions > 1 ? bytes + OfObject(key, oldest.ValueLength, oldest.Lease) : bytes;
     }
 
     /// <summary>Returns all the memory of a slot that has only a tombstone, and 0 for any other slot.</summary>

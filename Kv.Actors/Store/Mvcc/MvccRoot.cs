@@ -63,6 +63,28 @@ public sealed class MvccRoot : IKvReader
     /// <summary>Sums the sizes of the records in a range that a compaction to a revision would keep. O(records).</summary>
     internal long BytesAfterCompaction(KeyRange range, long revision) => MvccStore.BytesIn(_tree, History, range, revision);
 
+    /// <summary>Sums all sizes of the keys in a range as a compaction to a revision would leave them. O(records).</summary>
+    internal MvccStats StatsAfterCompaction(KeyRange range, long revision)
+    {
+        var stats = default(MvccStats);
+        var cursor = new KeyCursor(_tree, range);
+        while (cursor.MoveNext())
+        {
+            var removed = MvccStore.Superseded(cursor.Slot, revision, History);
+            stats = stats.Plus(StoreCharges.OfSlot(cursor.Slot, removed, History));
+        }
+
+        return stats;
+    }
+
+    /// <summary>Returns the sizes that a key's next version would add, after a compaction to a revision; 0 for none.</summary>
+    internal MvccStats GrowthBy(KeyVersion next, long compactedTo)
+    {
+        var slot = KeyTree.Find(_tree, next.Key);
+        var removed = slot is null ? 0 : MvccStore.Superseded(slot, compactedTo, History);
+        return StoreCharges.OfWrite(slot, removed, History, next);
+    }
+
     /// <summary>Enumerates the versions of a key that compactions leave, the newest first. Deletions are among them.</summary>
     /// <param name="before">Only versions of earlier main revisions.</param>
     public IEnumerable<KeyVersion> Versions(byte[] key, long before = long.MaxValue)

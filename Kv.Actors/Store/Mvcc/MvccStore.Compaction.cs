@@ -171,7 +171,7 @@ public sealed partial class MvccStore
 
     /// <summary>Counts the oldest versions that a compaction at <paramref name="revision"/> removes.</summary>
     /// <remarks>It keeps all versions above the revision, and the newest at or below it if that is a put, or a tombstone exactly at the revision.</remarks>
-    private static int Superseded(object slot, long revision, in History history)
+    internal static int Superseded(object slot, long revision, in History history)
     {
         if (slot is KeyVersion only)
         {

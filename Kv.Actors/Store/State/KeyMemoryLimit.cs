@@ -26,6 +26,9 @@ internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
     /// <inheritdoc cref="KeyCapacity.BytesPerLease"/>
     public int BytesPerLease { get; init; }
 
+    /// <summary>The use below which the alarm is cleared.</summary>
+    public long ClearingBytes => Bytes - (Bytes / FreePart);
+
     /// <summary>Finds the limit. If less than a majority is connected and has published a limit, the smallest of those decides.</summary>
     /// <param name="members">The members with their published limits.</param>
     /// <param name="self">This member, whose published limit may be that of an earlier run.</param>
@@ -98,7 +101,7 @@ internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
     public bool IsReachedBy(in MvccStats stats) => UsedBy(stats) >= Bytes;
 
     /// <summary>Whether enough is free to clear the alarm.</summary>
-    public bool HasRoomBeside(in MvccStats stats) => UsedBy(stats) < Bytes - (Bytes / FreePart);
+    public bool HasRoomBeside(in MvccStats stats) => UsedBy(stats) < ClearingBytes;
 
     /// <summary>Tells the operator that the keys have reached the limit, and what to do.</summary>
     public string DescribeFull(in MvccStats stats)

@@ -70,6 +70,12 @@ internal sealed class UndoCommand(CommandContext context)
             return arguments.IsDryRun ? Complete : Failed;
         }
 
+        if (preview.Fits == false)
+        {
+            context.Error.WriteLine("These keys do not fit (NOSPACE): see the preview's note. Nothing was changed.");
+            return arguments.IsDryRun ? Complete : Failed;
+        }
+
         if (arguments.IsDryRun || !(arguments.IsConfirmed || await ConfirmAsync(writes).ConfigureAwait(false)))
         {
             context.Output.WriteLine("Nothing was changed.");

@@ -14,7 +14,7 @@ internal static class UndoReports
 
     public static UndoReport Of(UndoPreview preview, UndoTally tally) => new(
         Plan: IdOf(preview.Plan), Groups: Groups(tally, isDone: false), Notes: preview.Notes, Source: preview.IsFromBackup ? "backup" : "history",
-        Permitted: preview.IsPermitted);
+        Permitted: preview.IsPermitted, Fits: preview.Fits);
 
     public static UndoReport Of(UndoPlan applied, UndoTally tally) => new(Plan: IdOf(applied), Groups: Groups(tally, isDone: true));
 
@@ -26,14 +26,11 @@ internal static class UndoReports
     {
         StoreError { Code: KvError.UserEmpty or KvError.InvalidAuthToken or KvError.AuthOldRevision } store =>
             new Status(StatusCode.Unauthenticated, ErrorMap.Text(store.Code)),
-        StoreError { Code: KvError.NoSpace } => new Status(
-            ErrorMap.Code(KvError.NoSpace),
-            $"{ErrorMap.Text(KvError.NoSpace)} (NOSPACE): raise --quota-backend-bytes or free space, and disarm the alarm. "
-            + "Without an alarm, a tenant is at its quota. "
-            + "A compaction past the revision to return to leaves only the backup to undo from"),
         StoreError store => ErrorMap.Status(store.Code),
         UndoError { Kind: UndoErrorKind.Invalid } undo => new Status(StatusCode.InvalidArgument, undo.Message),
         UndoError { Kind: UndoErrorKind.Denied } undo => new Status(StatusCode.PermissionDenied, undo.Message),
+        UndoError { Kind: UndoErrorKind.NoSpace } undo =>
+            new Status(ErrorMap.Code(KvError.NoSpace), $"{ErrorMap.Text(KvError.NoSpace)} (NOSPACE): {undo.Message}"),
         UndoError { Kind: UndoErrorKind.Busy } undo => new Status(StatusCode.Unavailable, undo.Message),
         UndoError undo => new Status(StatusCode.FailedPrecondition, undo.Message),
         _ => throw new InvalidOperationException($"Unexpected error of an undo: {error}."),

@@ -51,9 +51,10 @@ internal sealed record UndoLine(UndoReport? Result = null, CommandFailure? Error
 /// <param name="Notes">Sentences that the user should read before confirming.</param>
 /// <param name="Source">In a preview, <c>history</c> or <c>backup</c>.</param>
 /// <param name="Permitted">In a preview, whether the user may make all writes.</param>
+/// <param name="Fits">In a preview, false if the writes would exceed a limit. A note then says which, so that older commands show it too.</param>
 internal sealed record UndoReport(
     string? Progress = null, UndoPlanId? Plan = null, IReadOnlyList<UndoGroup>? Groups = null, IReadOnlyList<string>? Notes = null, string? Source = null,
-    bool? Permitted = null);
+    bool? Permitted = null, bool? Fits = null);
 
 /// <summary>The keys of one action.</summary>
 /// <param name="Action">Its name, for programs.</param>

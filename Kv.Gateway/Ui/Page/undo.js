@@ -41,6 +41,10 @@ function confirm(scope, preview, changed) {
     dialog({ title }, about, h('p', writes === 0 ? 'There is nothing to write.' : 'You do not have permission to write all of these keys.'));
     return;
   }
+  if (preview.fits === false) {
+    dialog({ title }, about, h('p', { role: 'alert' }, 'These keys do not fit, so nothing can be written.'));
+    return;
+  }
   const open = action({
     title: `${title}?`,
     about,

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Services;
 using Kv.Gateway.Tests.Ui;
 using Xunit;
@@ -51,7 +52,27 @@ public sealed class UndoProtocolTests(UndoProtocolTests.ReadOnlyUi node) : IClas
         Assert.Equal(HttpStatusCode.Forbidden, foreign.StatusCode);
     }
 
-    private async Task<(int Status, string Text)> PostAsync(string step, string body, string type = "application/json", (string, string)? header = null)
+    [Fact]
+    public async Task An_undo_that_does_not_fit_has_a_note_in_its_preview_and_is_refused_with_the_same_text()
+    {
+        await using var small = new SmallStore();
+        await small.InitializeAsync();
+        var key = NodeHost.B(new string('k', 700));
+        await small.Kv.PutAsync(new PutRequest { Key = key });
+        await small.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = key });
+
+        var preview = LastLine((await PostAsync("preview", """{"all":true,"to":"2"}""", to: small)).Text)["result"]!;
+        var refusal = LastLine((await PostAsync("apply", $$"""{"all":true,"plan":{{preview["plan"]}}}""", to: small)).Text);
+
+        Assert.Equal((true, false), ((bool)preview["permitted"]!, (bool)preview["fits"]!));
+        Assert.Equal(
+            $"etcdserver: mvcc: database space exceeded (NOSPACE): {preview["notes"]![0]}", (string?)(refusal["error"] ?? refusal)["message"]);
+
+        static JsonNode LastLine(string text) => JsonNode.Parse(text.TrimEnd().Split('\n')[^1])!;
+    }
+
+    private async Task<(int Status, string Text)> PostAsync(
+        string step, string body, string type = "application/json", (string, string)? header = null, NodeHost? to = null)
     {
         using var http = new HttpClient { Timeout = ServiceHost.Patience };
         if (header is var (name, value))
@@ -60,9 +81,11 @@ public sealed class UndoProtocolTests(UndoProtocolTests.ReadOnlyUi node) : IClas
         }
 
         using var content = new StringContent(body, Encoding.UTF8, type);
-        using var response = await http.PostAsync(new Uri($"http://{node.Endpoint}/v3/undo/{step}"), content);
+        using var response = await http.PostAsync(new Uri($"http://{(to ?? node).Endpoint}/v3/undo/{step}"), content);
         return ((int)response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 
     public sealed class ReadOnlyUi() : NodeHost("kv.ui.write = off");
+
+    private sealed class SmallStore() : NodeHost("kv.store.key-memory-bytes = 1000");
 }
