@@ -83,7 +83,10 @@ internal sealed class EarlyCompaction
 
         var wantedBytes = Math.Max(ReserveOf(limit), (2 * ReserveOf(limit)) - room);
         var needed = Math.Min(latest, RevisionThatFrees(keys, first, wantedBytes));
-        var hasOlderHistory = large - 1 > compacted;
+
+        // Older history goes first, unless it frees so little that its compaction only delays the one that helps.
+        var worthwhile = RevisionThatFrees(keys, first, (long)(limit.Bytes * SmallestPart));
+        var hasOlderHistory = large - 1 > compacted && worthwhile < large;
         return Step(hasOlderHistory ? Math.Min(needed, large - 1) : needed, compacted, now);
     }
 

@@ -93,8 +93,10 @@ public sealed class LargeChangeTests
         Repeat(200, number => Apply(Put($"new/{number}", "v")));
         Apply(Alarm(AlarmRequest.Types.AlarmAction.Activate, AlarmType.Nospace, AlarmSet.MemoryId.Value));
 
-        Wait(seconds: 3);
+        Wait(seconds: 1);
+        Assert.InRange(Compacted, before + 1, before + 150);
 
+        Wait(seconds: 2);
         Assert.InRange(Compacted, before + 1, before + 150);
     }
 
