@@ -89,7 +89,14 @@ public sealed class WalWriter : IDisposable
     /// <param name="payload">Copied before the call returns.</param>
     /// <returns>Completes once the record is durable; await it once. Fails with <see cref="LogFailedException"/>.</returns>
     /// <remarks>Waits inside the call while more than <see cref="WalOptions.MaxQueuedBytes"/> are queued. Allocates nothing in the steady state.</remarks>
-    public ValueTask<WalPosition> AppendAsync(byte type, ReadOnlySpan<byte> payload)
+    public ValueTask<WalPosition> AppendAsync(byte type, ReadOnlySpan<byte> payload) => AppendAsync(type, payload, onDurable: null);
+
+    /// <inheritdoc cref="AppendAsync(byte, ReadOnlySpan{byte})"/>
+    /// <param name="onDurable">
+    /// Called once the record is durable, in log order and before the append completes. Code that awaits the append has no such order, because its caller may
+    /// be slower than the disk. It must not wait; an exception fails the log.
+    /// </param>
+    internal ValueTask<WalPosition> AppendAsync(byte type, ReadOnlySpan<byte> payload, Action<WalPosition>? onDurable)
     {
         ArgumentOutOfRangeException.ThrowIfZero(type);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(type, WalRecord.MaxCallerType);
@@ -98,7 +105,7 @@ public sealed class WalWriter : IDisposable
             throw new ArgumentException($"a record of {payload.Length} bytes is over the log's limit of {_options.MaxRecordBytes}");
         }
 
-        return Enqueue(type, payload);
+        return Enqueue(type, payload, onDurable);
     }
 
     /// <summary>Removes all segments below <paramref name="sequence"/>: recorded durably first, then removed in the background.</summary>
@@ -115,7 +122,7 @@ public sealed class WalWriter : IDisposable
 
         var payload = new byte[8];
         BinaryPrimitives.WriteInt64LittleEndian(payload, sequence);
-        await Enqueue(WalRecord.RemovalType, payload).ConfigureAwait(false);
+        await Enqueue(WalRecord.RemovalType, payload, onDurable: null).ConfigureAwait(false);
         _housekeeper.Wake(sequence);
     }
 
@@ -163,7 +170,7 @@ public sealed class WalWriter : IDisposable
         _log.Dispose();
     }
 
-    private ValueTask<WalPosition> Enqueue(byte type, ReadOnlySpan<byte> payload)
+    private ValueTask<WalPosition> Enqueue(byte type, ReadOnlySpan<byte> payload, Action<WalPosition>? onDurable)
     {
         var size = WalRecord.Size(payload.Length);
         Waiter waiter;
@@ -190,6 +197,7 @@ public sealed class WalWriter : IDisposable
             payload.CopyTo(record[WalRecord.HeaderBytes..]);
             _filled += size;
             waiter = _free.Count > 0 ? _free.Pop() : new Waiter(this, !_options.CompleteInline);
+            waiter.OnDurable = onDurable;
             _waiting.Add(waiter);
             inline = _options.WriteInline && !_busy && _writer is not null && _filled <= _options.InlineBytes && _options.MayWait?.Invoke() != false;
             if (inline)
@@ -309,6 +317,11 @@ public sealed class WalWriter : IDisposable
             {
                 _housekeeper.Wake(0);
             }
+
+            for (var i = 0; i < count; i++)
+            {
+                _committing[i].OnDurable?.Invoke(_positions[i]);
+            }
         }
 #pragma warning disable CA1031 // after any failure between the first write and the sync, the log's end cannot be trusted
         catch (Exception e)
@@ -427,6 +440,8 @@ public sealed class WalWriter : IDisposable
     private sealed class Waiter(WalWriter owner, bool asynchronously) : IValueTaskSource<WalPosition>
     {
         private ManualResetValueTaskSourceCore<WalPosition> _core = new() { RunContinuationsAsynchronously = asynchronously };
+
+        public Action<WalPosition>? OnDurable { get; set; }
 
         public ValueTask<WalPosition> Task => new(this, _core.Version);
 

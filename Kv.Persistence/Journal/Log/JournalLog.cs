@@ -35,7 +35,7 @@ public sealed class JournalLog : IDisposable
         var wal = WalWriter.Open(
             disk,
             directory,
-            options with { CompleteInline = true },   // in log order, which the index needs
+            options with { CompleteInline = true },   // saves a thread switch for each write
             (in WalPosition position, byte type, ReadOnlySpan<byte> payload) =>
             {
                 if (type is not (JournalRecordType.Events or JournalRecordType.Deletion) || payload is [not JournalFrame.Version, ..])
@@ -66,8 +66,14 @@ public sealed class JournalLog : IDisposable
     /// <param name="record">The record in the format of <see cref="JournalFrame"/>. Copied before the call returns.</param>
     public ValueTask AppendAsync(string persistenceId, long first, long last, ReadOnlySpan<byte> record)
     {
-        var append = _wal.AppendAsync(JournalRecordType.Events, record);
-        return Finish(append, persistenceId, first, last);
+        var append = _wal.AppendAsync(JournalRecordType.Events, record, onDurable: position =>
+        {
+            lock (_index)
+            {
+                _index.Add(persistenceId, first, last, position);
+            }
+        });
+        return Finish(append);
     }
 
     /// <summary>Deletes events up to a number, inclusive; the highest number stays known.</summary>
@@ -84,8 +90,8 @@ public sealed class JournalLog : IDisposable
             }
         }
 
-        // Completions run in log order on the writer thread, so every record before the deletion record is in the index by now. Every later record is in the
-        // same segment or above, so that segment bounds what may be removed.
+        // Records are indexed in log order, so every record before the deletion record is in the index by now. Every later record is in the same segment
+        // or above, so that segment bounds what may be removed.
         var note = await NoteDeletion(persistenceId, toSequenceNr, highest).ConfigureAwait(false);
 
         long neededFrom;
@@ -176,26 +182,19 @@ public sealed class JournalLog : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _wal.Dispose();
 
-    private async ValueTask Finish(ValueTask<WalPosition> append, string persistenceId, long first, long last)
-    {
-        var position = await append.ConfigureAwait(false);
-        lock (_index)
-        {
-            _index.Add(persistenceId, first, last, position);
-        }
-    }
+    private static async ValueTask Finish(ValueTask<WalPosition> append) => await append.ConfigureAwait(false);
 
-    private async ValueTask<WalPosition> NoteDeletion(string persistenceId, long toSequenceNr, long highest)
+    private ValueTask<WalPosition> NoteDeletion(string persistenceId, long toSequenceNr, long highest)
     {
         var record = new System.Buffers.ArrayBufferWriter<byte>(64);
         JournalFrame.WriteDeletion(record, persistenceId, toSequenceNr, highest);
-        var position = await _wal.AppendAsync(JournalRecordType.Deletion, record.WrittenSpan).ConfigureAwait(false);
-        lock (_index)
+        return _wal.AppendAsync(JournalRecordType.Deletion, record.WrittenSpan, onDurable: position =>
         {
-            _index.Delete(persistenceId, toSequenceNr, highest, position);
-        }
-
-        return position;
+            lock (_index)
+            {
+                _index.Delete(persistenceId, toSequenceNr, highest, position);
+            }
+        });
     }
 
     private static void Index(JournalIndex index, in WalPosition position, byte type, ReadOnlySpan<byte> record)
