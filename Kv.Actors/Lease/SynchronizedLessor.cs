@@ -7,6 +7,7 @@ namespace Kv.Actors.Lease;
 /// The lock is held for one heap update, well under a microsecond, except during a promotion and while all deadlines are copied. Only <see cref="LessorActor"/>
 /// starts and stops the deadlines, and removes the leases that have expired. A lease that was just granted may not be known here yet: on
 /// <see cref="Renewal.Gone"/>, ask the actor, whose mailbox holds the grant.
+/// <para>The clock is read under the lock. Otherwise a delayed caller would use an older time than the caller before it, and could shorten a lease.</para>
 /// </remarks>
 public sealed class SynchronizedLessor
 {
@@ -106,20 +107,18 @@ public sealed class SynchronizedLessor
     /// <returns><see cref="Renewal.Renewed"/> is the answer. Otherwise tell the actor <see cref="LessorCommand.KeepAlive"/>.</returns>
     public Renewal Renew(LeaseId lease, out long ttlSeconds)
     {
-        var now = Now;
         lock (_gate)
         {
-            return _lessor.Renew(lease, now, out ttlSeconds);
+            return _lessor.Renew(lease, Now, out ttlSeconds);
         }
     }
 
     /// <summary>Returns the remaining time of a lease, from any thread. See <see cref="Lessor.TryRemaining"/>.</summary>
     public bool TryRemaining(LeaseId lease, out TimeSpan remaining, out long ttlSeconds)
     {
-        var now = Now;
         lock (_gate)
         {
-            return _lessor.TryRemaining(lease, now, out remaining, out ttlSeconds);
+            return _lessor.TryRemaining(lease, Now, out remaining, out ttlSeconds);
         }
     }
 
@@ -140,9 +139,9 @@ public sealed class SynchronizedLessor
     internal HeldLeases Hold(IReadOnlyList<LeaseId> leases)
     {
         var held = new List<LeaseId>(leases.Count);
-        var now = Now;
         lock (_gate)
         {
+            var now = Now;
             for (var i = 0; i < leases.Count; i++)
             {
                 if (_lessor.TryHold(leases[i], now))
@@ -173,9 +172,9 @@ public sealed class SynchronizedLessor
 
     internal void Apply(IReadOnlyList<LeaseChange> changes, long? total = null)
     {
-        var now = Now;
         lock (_gate)
         {
+            var now = Now;
             for (var i = 0; i < changes.Count; i++)
             {
                 var (kind, lease, seconds) = changes[i];
@@ -194,11 +193,10 @@ public sealed class SynchronizedLessor
 
     internal LeaseId[] PopExpired(int most)
     {
-        var now = Now;
         var expired = new LeaseId[most];
         lock (_gate)
         {
-            return expired[.._lessor.PopExpired(now, expired)];
+            return expired[.._lessor.PopExpired(Now, expired)];
         }
     }
 
@@ -209,11 +207,10 @@ public sealed class SynchronizedLessor
             return [];
         }
 
-        var now = Now;
         var due = new LeaseInfo[Limits.CheckpointBatch];
         lock (_gate)
         {
-            return due[.._lessor.PopCheckpoints(now, due)];
+            return due[.._lessor.PopCheckpoints(Now, due)];
         }
     }
 
@@ -223,7 +220,7 @@ public sealed class SynchronizedLessor
         {
             lock (owner._gate)
             {
-                var now = owner.Now;                           // under the lock, or it could undo a part of a later renewal
+                var now = owner.Now;
                 foreach (var lease in leases)
                 {
                     owner._lessor.Release(lease, now);

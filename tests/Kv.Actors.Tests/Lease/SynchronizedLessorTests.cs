@@ -1,5 +1,6 @@
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
+using Kv.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -29,5 +30,43 @@ public sealed class SynchronizedLessorTests
         _lessor.Renew(Id(9), out _);
         _lessor.Renew(Id(1), out _);
         Assert.Equal([Id(9), Id(3), Id(1)], _lessor.InOrderOfExpiry());
+    }
+
+    [Fact]
+    public void A_delayed_renewal_does_not_undo_a_later_one()
+    {
+        var clock = new OvertakenClock();
+        var lessor = WithLeaseOfTenSeconds(clock);
+        clock.Overtake(stalled: () => lessor.Renew(Id(1), out _), TimeSpan.FromSeconds(4), later: () => lessor.Renew(Id(1), out _));
+        Assert.True(lessor.TryRemaining(Id(1), out var remaining, out _));
+        Assert.Equal(TimeSpan.FromSeconds(10), remaining);
+    }
+
+    [Fact]
+    public void A_delayed_reader_never_sees_more_time_than_the_ttl()
+    {
+        var clock = new OvertakenClock();
+        var lessor = WithLeaseOfTenSeconds(clock);
+        var remaining = TimeSpan.Zero;
+        clock.Overtake(stalled: () => lessor.TryRemaining(Id(1), out remaining, out _), TimeSpan.FromSeconds(4), later: () => lessor.Renew(Id(1), out _));
+        Assert.Equal(TimeSpan.FromSeconds(10), remaining);
+    }
+
+    [Fact]
+    public void A_delayed_hold_does_not_revive_a_lease_that_was_reported_as_expiring()
+    {
+        var clock = new OvertakenClock();
+        var lessor = WithLeaseOfTenSeconds(clock);
+        var during = Renewal.Gone;
+        clock.Overtake(stalled: () => lessor.Hold([Id(1)]), TimeSpan.FromSeconds(11), later: () => during = lessor.Renew(Id(1), out _));
+        Assert.Equal(during, lessor.Renew(Id(1), out _));
+    }
+
+    private static SynchronizedLessor WithLeaseOfTenSeconds(TimeProvider clock)
+    {
+        var lessor = new SynchronizedLessor(clock, new LessorLimits());
+        lessor.Promote(TimeSpan.FromSeconds(1), LeaseView.Empty);
+        lessor.Apply([Granted(1, 10)]);
+        return lessor;
     }
 }
