@@ -117,8 +117,8 @@ internal abstract partial class GrpcCall : ServerCallContext
         _over?.Cancel();
     }
 
-    /// <summary>Cancels the token that the service sees.</summary>
-    protected void MarkAborted() => _isAborted = true;
+    /// <summary>Marks the call as aborted, with a full fence: either the caller then sees the token's source, or its creator sees the mark.</summary>
+    protected void MarkAborted() => Interlocked.Exchange(ref _isAborted, true);
 
     /// <summary>Called when the service has returned.</summary>
     protected virtual void OnEnded()

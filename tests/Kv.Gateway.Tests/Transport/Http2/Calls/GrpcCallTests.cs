@@ -9,6 +9,7 @@ using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Tests.Logging;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -199,6 +200,22 @@ public sealed class GrpcCallTests
         }
 
         Assert.Equal(20, _log.Of("request stats"));
+    }
+
+    /// <summary>A lost cancellation would let a Lock call whose client has left win the lock.</summary>
+    [Fact]
+    public async Task A_call_that_is_aborted_while_its_service_first_asks_for_the_token_is_cancelled()
+    {
+        var server = Server();
+        var calls = await Race.RunAsync(20_000, BeginWaiting, static call => call.Abort(), static call => _ = call.CancellationToken);
+        Assert.Equal(0, calls.Count(static call => !call.CancellationToken.IsCancellationRequested));
+
+        GrpcCall BeginWaiting()
+        {
+            var call = Begin(new Transport(), "WaitOne", server);
+            call.Receive(new ReadOnlySequence<byte>(ServiceHost.Frame("a"u8.ToArray())), isLast: false);
+            return call;
+        }
     }
 
     private GrpcCall Begin(Transport transport, string method, GrpcServer? server = null)
