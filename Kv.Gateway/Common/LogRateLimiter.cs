@@ -19,9 +19,9 @@ internal sealed class LogRateLimiter(TimeProvider clock, int burst = 20, TimeSpa
     /// <returns>Whether it may be logged.</returns>
     public bool TryTake(out long unlogged)
     {
-        var now = clock.GetUtcNow();
         lock (_gate)
         {
+            var now = clock.GetUtcNow();
             _left = Math.Min(burst, _left + (Math.Max(0, (now - _filled).TotalSeconds) / _seconds));
             _filled = now;
             if (_left < 1)

@@ -55,11 +55,11 @@ internal sealed class MetricsHistory(ProtocolContext context, Func<string, long>
     /// <summary>Takes a sample. The first call only records the baseline.</summary>
     public void Take()
     {
-        var now = context.Clock.GetTimestamp();
-        var writes = Sum(CallSamples.IsWrite) + (context.Samples?.OtherWrites.Value ?? 0);
-        var reads = Sum(CallSamples.IsRead) + (context.Samples?.OtherReads.Value ?? 0);
-        lock (_gate)
+        lock (_gate)                                           // late ticks can overlap, and each must read later figures than the one before
         {
+            var now = context.Clock.GetTimestamp();
+            var writes = Sum(CallSamples.IsWrite) + (context.Samples?.OtherWrites.Value ?? 0);
+            var reads = Sum(CallSamples.IsRead) + (context.Samples?.OtherReads.Value ?? 0);
             var syncs = Counts();
             if (_syncs.Count > 0)
             {
