@@ -7,13 +7,18 @@ namespace Kv.Actors.Remoting;
 internal sealed class MemberAkkaStreams(Uri address) : IAkkaStreams
 {
     private readonly TaskCompletionSource<PeerTransport> _transport = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _gate = new();
     private Func<Stream, CancellationToken, Task>? _serve;
 
     /// <summary>Connects it to the member's network.</summary>
     public MemberAkkaStreams Attach(PeerTransport transport)
     {
-        _transport.TrySetResult(transport);
-        transport.ServeAkka(Volatile.Read(ref _serve));
+        lock (_gate)
+        {
+            _transport.TrySetResult(transport);
+            transport.ServeAkka(_serve);
+        }
+
         return this;
     }
 
@@ -40,10 +45,13 @@ internal sealed class MemberAkkaStreams(Uri address) : IAkkaStreams
 
     private void Serve(Func<Stream, CancellationToken, Task>? serve)
     {
-        Volatile.Write(ref _serve, serve);
-        if (_transport.Task.IsCompletedSuccessfully)
+        lock (_gate)
         {
-            _transport.Task.Result.ServeAkka(serve);
+            _serve = serve;
+            if (_transport.Task.IsCompletedSuccessfully)
+            {
+                _transport.Task.Result.ServeAkka(serve);
+            }
         }
     }
 }

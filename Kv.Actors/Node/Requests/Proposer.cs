@@ -33,7 +33,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int max
     /// <summary>Refuses new proposals from now on and fails those that wait.</summary>
     public void Close()
     {
-        _stopped = true;
+        Interlocked.Exchange(ref _stopped, true);              // a full fence: either Send sees this, or its proposal is found below
         waiting.FailAll(KvError.Stopped);
     }
 
