@@ -38,9 +38,10 @@ internal sealed class Reachability(Uri[] endpoints, TimeProvider clock, ILogger 
     /// <param name="since">The start of the call, at or after which the endpoint was alive.</param>
     public void Answered(int endpoint, long since)
     {
-        if (since > Volatile.Read(ref _answered))
+        // Each side writes with a full fence: either this sees a concurrent failure, or that sees this response.
+        for (var last = Volatile.Read(ref _answered); since > last; last = Volatile.Read(ref _answered))
         {
-            Volatile.Write(ref _answered, since);
+            Interlocked.CompareExchange(ref _answered, since, last);
         }
 
         if (_isTroubled)
@@ -59,7 +60,7 @@ internal sealed class Reachability(Uri[] endpoints, TimeProvider clock, ILogger 
         lock (_lock)
         {
             _left ??= wasCurrent ? (endpoint, reason) : null;
-            _isTroubled = true;
+            Interlocked.Exchange(ref _isTroubled, true);
             _failed[endpoint] |= Volatile.Read(ref _answered) <= since;
             if (_lost is null && Array.TrueForAll(_failed, static failed => failed))
             {

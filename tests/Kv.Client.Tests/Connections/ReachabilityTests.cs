@@ -1,4 +1,6 @@
 using Kv.Client.Connections;
+using Kv.Testing;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -61,6 +63,31 @@ public sealed class ReachabilityTests
         members.Failed(0, begin, "no answer in time");
         members.Answered(0, Now());
         Assert.Empty(_log.Lines);
+    }
+
+    [Fact]
+    public async Task An_answer_at_the_moment_of_an_earlier_calls_failure_leaves_no_outage()
+    {
+        Uri[] endpoints = [new("http://a:1")];
+        var rounds = await Race.RunAsync(
+            50_000,
+            () => new Reachability(endpoints, TimeProvider.System, NullLogger.Instance),
+            static members => members.Answered(0, since: 2),
+            static members => members.Failed(0, since: 1, "no answer in time"));
+        Assert.Equal(0, rounds.Count(static members => members.IsLost));
+    }
+
+    [Fact]
+    public async Task Of_two_answers_at_the_same_moment_the_later_call_counts()
+    {
+        Uri[] endpoints = [new("http://a:1")];
+        var rounds = await Race.RunAsync(
+            50_000,
+            () => new Reachability(endpoints, TimeProvider.System, NullLogger.Instance),
+            static members => members.Answered(0, since: 1),
+            static members => members.Answered(0, since: 3));
+        Array.ForEach(rounds, static members => members.Failed(0, since: 2, "no answer in time"));
+        Assert.Equal(0, rounds.Count(static members => members.IsLost));
     }
 
     private Reachability Of(params string[] endpoints) => new([.. endpoints.Select(static endpoint => new Uri(endpoint))], _clock, _log);
