@@ -4,12 +4,17 @@ using System.Net.Sockets;
 namespace Kv.Hosting;
 
 /// <summary>The IP addresses of the Akka cluster's registered nodes. An unknown address triggers a new DNS lookup. Thread-safe.</summary>
-internal sealed class NodeAddresses
+/// <param name="lookUp">Resolves a host; DNS by default.</param>
+internal sealed class NodeAddresses(Func<string, Task<IPAddress[]>>? lookUp = null)
 {
     private static readonly TimeSpan _again = TimeSpan.FromSeconds(1);
+    private readonly Func<string, Task<IPAddress[]>> _lookUp = lookUp ?? Dns.GetHostAddressesAsync;
+    private readonly Lock _gate = new();
     private volatile IReadOnlyCollection<string> _hosts = [];
     private volatile HashSet<IPAddress> _known = [];
     private long _resolvedAt;
+    private long _begun;                                       // the number of the newest lookup
+    private long _knownFrom;                                   // the number of the lookup that gave the known addresses
 
     /// <summary>Sets the hosts of the nodes.</summary>
     public void Set(IReadOnlyCollection<string> hosts)
@@ -33,12 +38,13 @@ internal sealed class NodeAddresses
     private async Task ResolveAsync()
     {
         Volatile.Write(ref _resolvedAt, TimeProvider.System.GetTimestamp());
+        var number = Interlocked.Increment(ref _begun);        // before the hosts are read, so the last number has the newest hosts
         var found = new HashSet<IPAddress>();
         foreach (var host in _hosts)
         {
             try
             {
-                found.UnionWith(await Dns.GetHostAddressesAsync(host).ConfigureAwait(false));
+                found.UnionWith(await _lookUp(host).ConfigureAwait(false));
             }
             catch (SocketException)
             {
@@ -46,6 +52,13 @@ internal sealed class NodeAddresses
             }
         }
 
-        _known = found;
+        lock (_gate)
+        {
+            if (number > _knownFrom)                           // lookups end in any order
+            {
+                _knownFrom = number;
+                _known = found;
+            }
+        }
     }
 }
