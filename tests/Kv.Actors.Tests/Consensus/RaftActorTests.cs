@@ -116,7 +116,7 @@ public sealed partial class RaftActorTests : PatientTestKit
         await StartAsync(voters: 3);
         var put = Propose(Put("a", "1"));
         await SettledAsync();
-        Advance(TimeSpan.FromSeconds(8));
+        await AdvanceAsync(TimeSpan.FromSeconds(8));
         Assert.Equal(KvError.DeadlineExceeded, (await put.Answered.WaitAsync(Patience)).Error);
     }
 
@@ -128,11 +128,11 @@ public sealed partial class RaftActorTests : PatientTestKit
         await FollowTwoAsync();
         var put = Propose(Put("a", "1"));
         await _two.NextAsync<RaftMessage.Propose>();
-        Advance(TimeSpan.FromSeconds(0.5));
+        await AdvanceAsync(TimeSpan.FromSeconds(0.5));
         Receive(new RaftMessage.Heartbeat(0, 0) { From = 3, To = Self, Term = 3 });
         await SettledAsync();
         Assert.Equal(3UL, _status.Raft.Leader);
-        Advance(TimeSpan.FromSeconds(8), heartbeatsFrom: 3, term: 3);
+        await AdvanceAsync(TimeSpan.FromSeconds(8), heartbeatsFrom: 3, term: 3);
         Assert.Equal(KvError.TimeoutDueToLeaderFail, (await put.Answered.WaitAsync(Patience)).Error);
         Assert.Empty((await _two.TakeAsync()).OfType<RaftMessage.Propose>());
     }
@@ -181,7 +181,7 @@ public sealed partial class RaftActorTests : PatientTestKit
         var asked = await _two.NextAsync<RaftMessage.ReadIndex>();
         var others = Enumerable.Range(0, 50).Select(_ => Read()).ToList();
         await SettledAsync();
-        Advance(TimeSpan.FromSeconds(0.6), heartbeatsFrom: 2, term: 2);
+        await AdvanceAsync(TimeSpan.FromSeconds(0.6), heartbeatsFrom: 2, term: 2);
         Assert.Equal(asked.Context, (await _two.NextAsync<RaftMessage.ReadIndex>()).Context);
         Receive(new RaftMessage.ReadIndexReply(0, asked.Context) { From = 2, To = Self, Term = 2 });
         Assert.Equal((0UL, KvError.None), await AnswerOf(first));
@@ -227,15 +227,14 @@ public sealed partial class RaftActorTests : PatientTestKit
         var beats = 0;
         for (var i = 0; i < 9; i++)
         {
-            Advance(_tick);
-            await SettledAsync();
+            await AdvanceAsync(_tick);
             beats += await AcknowledgeAsync();
         }
 
         await SettledAsync();
         Assert.True(_status.Raft.IsLeader);
         Assert.True(beats >= 8, $"{beats} heartbeats while the disk was stuck");
-        Advance(_tick * 3);
+        await AdvanceAsync(_tick * 3);
         Assert.False((await _store.NextAsync<StoreCommand.LeaderChanged>()).IsLeader);
         Assert.False(_status.Raft.IsLeader);
         _journal.Release();
@@ -409,8 +408,7 @@ public sealed partial class RaftActorTests : PatientTestKit
         await SettledAsync();
         Assert.DoesNotContain(await _peers.TakeAsync(), static told => told is RaftMessage.InstallSnapshot);
         Restart(answers: 7);
-        Advance(_tick);
-        await SettledAsync();
+        await AdvanceAsync(_tick);
         Receive(new RaftMessage.HeartbeatReply(0) { From = 3, To = Self, Term = _status.Raft.Term, Incarnation = 9 });
         Assert.Equal(254UL, (await _peers.NextAsync<RaftMessage.InstallSnapshot>()).Meta.Index);
 
@@ -493,8 +491,7 @@ public sealed partial class RaftActorTests : PatientTestKit
     {
         while (!_status.Raft.IsLeader)
         {
-            Advance(_tick);
-            await SettledAsync();
+            await AdvanceAsync(_tick);
             foreach (var vote in (await _two.TakeAsync()).OfType<RaftMessage.VoteRequest>())
             {
                 Receive(new RaftMessage.VoteReply(vote.Pre, true, 3, 1) { From = 2, To = Self, Term = vote.Term });
@@ -569,7 +566,7 @@ public sealed partial class RaftActorTests : PatientTestKit
     private void Receive(RaftMessage message) => _raft.Tell(new RaftCommand.Receive(message));
 
     /// <summary>Advances time tick by tick.</summary>
-    private void Advance(TimeSpan span, ulong heartbeatsFrom = 0, ulong term = 0)
+    private async Task AdvanceAsync(TimeSpan span, ulong heartbeatsFrom = 0, ulong term = 0)
     {
         for (var left = span; left > TimeSpan.Zero; left -= _tick)
         {
@@ -580,6 +577,7 @@ public sealed partial class RaftActorTests : PatientTestKit
 
             _clock.Advance(_tick);
             ((TestScheduler)Sys.Scheduler).Advance(_tick);
+            await SettledAsync();
         }
     }
 

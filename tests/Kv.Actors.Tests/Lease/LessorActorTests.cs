@@ -68,8 +68,7 @@ public sealed class LessorActorTests : PatientTestKit
         Task<KeepAliveReply>[] one = [KeepAlive(lessor, 1), KeepAlive(lessor, 1)];
         var two = KeepAlive(lessor, 2);
         Assert.Equal(new KeepAliveReply(KvError.None, 60), await KeepAlive(lessor, 3));
-        asked.Done.SetResult(KvError.None);                // the proposal succeeded elsewhere; only the local change counts
-        await Sync(lessor);
+        await Answer(lessor, () => asked.Done.SetResult(KvError.None));        // the proposal succeeded elsewhere; only the local change counts
         Assert.All((Task[])[.. one, two], static kept => Assert.False(kept.IsCompleted));
         // A new lease of the same id in the same batch is another lease.
         await Sync(lessor, new LeaseChange(LeaseChangeKind.Revoked, Id(1), 0), Granted(1, 30));
@@ -120,11 +119,7 @@ public sealed class LessorActorTests : PatientTestKit
         await Sync(lessor, Granted(1, 2));
         Advance(TimeSpan.FromSeconds(2.1));
         var asked = await Next(_revokes);
-        await Sync(lessor);
-
-        // The failure restarts the timer, so it must be handled before time advances. Without a synchronization context it is sent at once.
-        await Task.Run(() => asked.Done.SetException(new TimeoutException("no quorum")), TestContext.Current.CancellationToken);
-        await Sync(lessor);
+        await Answer(lessor, () => asked.Done.SetException(new TimeoutException("no quorum")));
         Assert.False(_revokes.Reader.TryRead(out _));
         Advance(TimeSpan.FromSeconds(3.1));
         Assert.Equal([Id(1)], (await Next(_revokes)).Items);
@@ -165,8 +160,7 @@ public sealed class LessorActorTests : PatientTestKit
             {
                 revoked += asked.Items.Count;
                 lessor.Tell(new LessorCommand.Applied([.. asked.Items.Select(l => new LeaseChange(LeaseChangeKind.Revoked, l, 0))]));
-                asked.Done.SetResult(KvError.None);
-                await Sync(lessor);
+                await Answer(lessor, () => asked.Done.SetResult(KvError.None));
             }
 
             Assert.True(steps <= 300, $"{revoked} after {steps * 10} ms");
@@ -234,6 +228,18 @@ public sealed class LessorActorTests : PatientTestKit
     {
         lessor.Tell(new LessorCommand.Applied(changes));
         await KeepAlive(lessor, 0);
+    }
+
+    /// <summary>Completes a proposal, and returns once the lessor has handled the result, so that time may advance.</summary>
+    /// <remarks>
+    /// The result is in the mailbox at once only if the lessor already awaits it, and the completing thread has no synchronization context. Otherwise the
+    /// thread pool sends it at any later time, and <see cref="Sync"/> overtakes it.
+    /// </remarks>
+    private static async Task Answer(IActorRef lessor, Action complete)
+    {
+        await Sync(lessor);
+        await Task.Run(complete, TestContext.Current.CancellationToken);
+        await Sync(lessor);
     }
 
     private (IActorRef Lessor, SynchronizedLessor Clock) Start(LessorLimits? limits = null)

@@ -216,12 +216,12 @@ public sealed class PeersActorTests : PatientTestKit
         Receive(new PeerMessage.Ask(99, PeerRpc.HashKv, default), _two);
         await Wire("http://m2:1").NextAsync<PeerMessage.Answer>();         // behind the call: its timer runs
         _status.Publish(new RaftView(2, 2, Role.Follower, false, false));
-        Advance(TimeSpan.FromMilliseconds(100));
+        await AdvanceAsync(TimeSpan.FromMilliseconds(100));
         var ask = await Wire("http://m2:1").NextAsync<PeerMessage.Ask>();
         Receive(new PeerMessage.Answer(ask.Id, KvError.NotLeader, default), _two);
         await PingedAsync();
         _status.Publish(new RaftView(3, 3, Role.Follower, false, false));
-        Advance(TimeSpan.FromMilliseconds(100));
+        await AdvanceAsync(TimeSpan.FromMilliseconds(100));
         ask = await Wire("http://m3:1").NextAsync<PeerMessage.Ask>();
         Receive(new PeerMessage.Answer(ask.Id, KvError.NotPrimaryLessor, default), _two);          // late: the next leader has been asked since
         Receive(new PeerMessage.Answer(ask.Id, KvError.None, new byte[] { 2 }), new NodeId(3));
@@ -251,7 +251,7 @@ public sealed class PeersActorTests : PatientTestKit
         _peers.Tell(new PeerCommand.Call(default, PeerRpc.KeepAlive, new byte[] { 1 }, reply));
         for (var rounds = 0; rounds < 1000 && !reply.Task.IsCompleted; rounds++)
         {
-            Advance(TimeSpan.FromMilliseconds(100));               // its timer may start late, but its deadline does not
+            await AdvanceAsync(TimeSpan.FromMilliseconds(100));    // its timer may start late, but its deadline does not
             await PingedAsync();
         }
 
@@ -273,7 +273,7 @@ public sealed class PeersActorTests : PatientTestKit
     {
         Receive(new PeerMessage.Pong(default), _two);
         await PingedAsync();
-        Advance(TimeSpan.FromSeconds(4));
+        await AdvanceAsync(TimeSpan.FromSeconds(4));
         Assert.Equal(2UL, (await _raft.NextAsync<RaftCommand.Unreachable>()).Member);
         Assert.Equal(1, _metrics.Peers.Disconnected.With("1", "2").Value);
         Assert.Null(_table.ConnectedSince(_two));
@@ -325,12 +325,13 @@ public sealed class PeersActorTests : PatientTestKit
         await Wire("http://m3:1").NextAsync<PeerMessage.Pong>(static pong => pong.SentAt.Nanoseconds == 77);
     }
 
-    private void Advance(TimeSpan span)
+    private async Task AdvanceAsync(TimeSpan span)
     {
         for (var left = span; left > TimeSpan.Zero; left -= TimeSpan.FromMilliseconds(50))
         {
             _clock.Advance(TimeSpan.FromMilliseconds(50));
             ((Akka.TestKit.TestScheduler)Sys.Scheduler).Advance(TimeSpan.FromMilliseconds(50));
+            await _peers.Ask<ActorIdentity>(new Identify(0), Patience);        // or the actor would see a later time than its timer's
         }
     }
 
