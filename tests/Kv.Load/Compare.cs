@@ -110,6 +110,11 @@ internal static class Compare
 
                 results[i].Add(await workload.Run(servers[i], plan.Time));
                 await Console.Error.WriteLineAsync($"  {workload.Name} round {round + 1}/{plan.Rounds} {servers[i].Name}: {results[i][^1]}");
+                var isLastUse = eachFresh || workload.OwnsProcess || round == plan.Rounds - 1;
+                if (isLastUse && !workload.HasForeignValues)
+                {
+                    await StoredValues.CheckAsync(servers[i]);
+                }
             }
         }
 

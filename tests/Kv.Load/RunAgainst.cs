@@ -34,6 +34,7 @@ internal static class RunAgainst
 
     private static async Task<List<Result>> RunAsync(RunningServer server, Workload workload, Plan plan)
     {
+        var revisionBefore = await StoredValues.RevisionAsync(server);
         if (workload.Prepare is { } prepare)
         {
             await Console.Error.WriteLineAsync($"  {workload.Name}: preparing");
@@ -52,6 +53,7 @@ internal static class RunAgainst
             await Console.Error.WriteLineAsync($"  {workload.Name} round {round + 1}/{plan.Rounds}: {results[^1]}");
         }
 
+        await StoredValues.CheckAsync(server, revisionBefore);
         return results;
     }
 }

@@ -41,6 +41,8 @@ internal sealed record ContinuousBackupCost(ServerKind Kind, string DataRoot)
                 puts += on.Puts;
             }
 
+            await StoredValues.CheckAsync(with);
+            await StoredValues.CheckAsync(without);
             Console.WriteLine($"| {Clients} clients, medians of {rounds} rounds | with a backup | without | ratio |\n|---|---|---|---|");
             Print("puts a second", static run => run.Rate);
             Print("CPU time of the members per put, ns", static run => 1e9 * run.CpuSeconds / run.Puts);
@@ -86,6 +88,7 @@ internal sealed record ContinuousBackupCost(ServerKind Kind, string DataRoot)
             await Command.RunAsync("sync", [], limit: _patience);
             ours.Relaunch(empty: true);
             var restored = await ServingAsync(ours, keys);
+            await StoredValues.CheckAsync(ours);
             await ours.KillAsync();
 
             using var etcd = (ServerProcess)await StartedServer.StartAsync(ServerKind.Etcd, DataRoot, members: 1);
@@ -99,6 +102,7 @@ internal sealed record ContinuousBackupCost(ServerKind Kind, string DataRoot)
             var tool = Stopwatch.GetElapsedTime(began).TotalSeconds;
             etcd.Relaunch(empty: false);
             var start = await ServingAsync(etcd, keys);
+            await StoredValues.CheckAsync(etcd);
             Console.WriteLine("| keys | KvActors, until it serves | etcdutl snapshot restore | etcd's start | ratio |\n|---|---|---|---|---|");
             Console.WriteLine(Invariant($"| {keys} | {restored:0.0} s | {tool:0.0} s | {start:0.0} s | {restored / (tool + start):0.00}× |"));
         }
@@ -119,21 +123,11 @@ internal sealed record ContinuousBackupCost(ServerKind Kind, string DataRoot)
     private static async Task<Run> PutAsync(Target server, int keys, int valueBytes, TimeSpan time, long limit = long.MaxValue)
     {
         using var connections = await Connections.OpenAsync(server, Clients / 10);
-        var loop = new ClosedLoop("/etcdserverpb.KV/Put", (i, scratch) => MakePut(scratch, i % keys, valueBytes), maxBytes: 2 * valueBytes);
+        var loop = new ClosedLoop("/etcdserverpb.KV/Put", (i, scratch) => KvWorkloads.MakePut(scratch, "put/", i % keys, valueBytes), maxBytes: 2 * valueBytes);
         var cpu = server.CpuSeconds();
         var (took, each) = await loop.RunAsync(connections, Clients, time, limit);
         loop.ThrowIfFailed(server);
         return new Run(each.Count, each.Count / took.TotalSeconds, server.CpuSeconds() - cpu);
-    }
-
-    private static ReadOnlySpan<byte> MakePut(Span<byte> scratch, long number, int valueBytes)
-    {
-        Span<byte> value = stackalloc byte[valueBytes];
-        Random.Shared.NextBytes(value);
-        var message = new Message(scratch);
-        message.Bytes(1, Keys.Write(stackalloc byte[KeyBytes], "put/", number));
-        message.Bytes(2, value);
-        return message.Written;
     }
 
     private static async Task<double> SumAsync(Target server, string metric) =>

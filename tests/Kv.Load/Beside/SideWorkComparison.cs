@@ -40,6 +40,7 @@ internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members
                 }
             }
 
+            await StoredValues.CheckAsync(server);
             Console.WriteLine($"| {Clients} clients, medians of {Rounds} rounds | beside {name} | without | ratio |\n|---|---|---|---|");
             Print("puts a second", static run => run.Rate);
             Print("p99, µs", static run => run.P99);

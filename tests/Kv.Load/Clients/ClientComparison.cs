@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Kv.Load.Servers;
+using Kv.Testing;
 using Kv.Testing.Processes;
 
 namespace Kv.Load.Clients;
@@ -12,7 +13,11 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
 {
     private const int Callers = 16;
     private const int Keys = 1000;
-    private static readonly string _value = new('v', 256);
+    private const int ValueBytes = 256;
+
+    /// <summary>The values are created beforehand, so that this does not count as the client's CPU time.</summary>
+    private static readonly Dictionary<string, string> _values =
+        Enumerable.Range(0, Keys).ToDictionary(static key => $"{key}", static key => TestValues.CreateText($"{key}", ValueBytes));
 
     /// <summary>Runs all and prints the table.</summary>
     public async Task RunAsync(ServerKind kind, string dataRoot)
@@ -23,21 +28,21 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
         {
             for (var key = 0; key < Keys; key++)
             {
-                await filler.PutAsync($"{key}", _value);
+                await filler.PutAsync($"{key}", _values[$"{key}"]);
             }
         }
 
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"CPU µs of the client's process an operation, {server.Name} as the server, {Callers} callers, values of {_value.Length} bytes, "
+                $"CPU µs of the client's process an operation, {server.Name} as the server, {Callers} callers, values of {ValueBytes} bytes, "
                     + $"{Rounds} rounds of {Time.TotalSeconds:0.#} s, alternating; median (min..max)"));
         Console.WriteLine();
         Console.WriteLine($"| operation | {OwnClient.Title} | {DotnetEtcdClient.Title} | ratio |\n|---|---|---|---|");
         foreach (var (name, run) in new (string, Func<MeasuredClient, Task<double>>)[]
         {
-            ("put", client => CallAsync(key => client.PutAsync(key, _value))),
-            ("get", client => CallAsync(client.GetAsync)),
+            ("put", client => CallAsync(key => client.PutAsync(key, _values[key]))),
+            ("get", client => CallAsync(key => GetAsync(client, key))),
             ("watch event", client => WatchAsync(client, server.Client.ToString())),
         })
         {
@@ -61,6 +66,14 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
             }
 
             Console.WriteLine(FormattableString.Invariant($"| {name} | {Text(mine)} | {Text(theirs)} | {Table.Median(mine) / Table.Median(theirs):0.00}× |"));
+        }
+    }
+
+    private static async Task GetAsync(MeasuredClient client, string key)
+    {
+        if (await client.GetAsync(key) != _values[key])
+        {
+            throw new InvalidDataException($"{client.Name} has read a wrong value of {key}.");
         }
     }
 
@@ -88,12 +101,12 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
     private async Task<double> WatchAsync(MeasuredClient client, string endpoint)
     {
         using var stop = new CancellationTokenSource();
-        var (events, bytes) = (0L, 0L);
+        var (events, wrong) = (0L, 0L);
         var watching = client.WatchAsync(
-            size =>
+            (key, value) =>
             {
                 events++;                                        // both clients call from one thread at a time
-                bytes += size;
+                wrong += TestValues.Matches(key, value) ? 0 : 1;
             },
             stop.Token);
         var seconds = Time.TotalSeconds.ToString(CultureInfo.InvariantCulture);
@@ -108,6 +121,6 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
         var cost = (Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / events;
         await stop.CancelAsync();
         await watching;
-        return bytes > 0 ? cost : throw new InvalidOperationException($"{client.Name} saw no event.");
+        return events > 0 && wrong == 0 ? cost : throw new InvalidOperationException($"{client.Name} saw {events} events, {wrong} with a wrong value.");
     }
 }

@@ -16,8 +16,8 @@ internal abstract class MeasuredClient(string name) : IDisposable
     /// <summary>Reads a key's value as text.</summary>
     public abstract Task<string> GetAsync(string key);
 
-    /// <summary>Calls back with the size of each event's value, for all keys, until it is cancelled.</summary>
-    public abstract Task WatchAsync(Action<int> seen, CancellationToken stop);
+    /// <summary>Calls back with each event's key and value, for all keys, until it is cancelled.</summary>
+    public abstract Task WatchAsync(Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> seen, CancellationToken stop);
 
     public abstract void Dispose();
 }
@@ -33,13 +33,13 @@ internal sealed class OwnClient(string url) : MeasuredClient(Title)
 
     public override async Task<string> GetAsync(string key) => (await _client.GetAsync(key))!.Value.ToString();
 
-    public override async Task WatchAsync(Action<int> seen, CancellationToken stop)
+    public override async Task WatchAsync(Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> seen, CancellationToken stop)
     {
         try
         {
             await foreach (var change in _client.WatchAsync(KvRange.All, cancellationToken: stop))
             {
-                seen(change.Value.Length);
+                seen(change.Key.Span, change.Value.Span);
             }
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -63,7 +63,7 @@ internal sealed class DotnetEtcdClient(string url) : MeasuredClient(Title)
 
     public override Task<string> GetAsync(string key) => _client.GetValAsync(key);
 
-    public override async Task WatchAsync(Action<int> seen, CancellationToken stop)
+    public override async Task WatchAsync(Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> seen, CancellationToken stop)
     {
         var ended = new TaskCompletionSource();
         await using var registered = stop.Register(ended.SetResult);
@@ -72,7 +72,7 @@ internal sealed class DotnetEtcdClient(string url) : MeasuredClient(Title)
             {
                 foreach (var change in response.Events)
                 {
-                    seen(change.Kv.Value.Length);
+                    seen(change.Kv.Key.Span, change.Kv.Value.Span);
                 }
             }, cancellationToken: CancellationToken.None);
         await ended.Task;

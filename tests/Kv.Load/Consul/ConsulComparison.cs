@@ -1,6 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using System.Net.Http.Json;
+using System.Text;
+using Kv.Testing;
 using Kv.Testing.Processes;
 
 namespace Kv.Load.Consul;
@@ -78,6 +81,9 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
         Directory.Delete(folder, recursive: true);
     }
 
+    private static byte[] Put(string key, int bytes) =>
+        HttpConnection.Request("PUT", $"/v1/kv/{key}", TestValues.CreateText(key, bytes, write: Stopwatch.GetTimestamp()));
+
     private static string Text(List<double> values) =>
         string.Create(CultureInfo.InvariantCulture, $"{Table.Median(values):0.#} ({values.Min():0.#}..{values.Max():0.#})");
 
@@ -106,23 +112,28 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
         await Task.WhenAll(Enumerable.Range(0, Writers).Select(async writer =>
         {
             using var connection = await HttpConnection.OpenAsync(address);
-            var body = new string('x', 256);
             for (var i = 0; Stopwatch.GetElapsedTime(began) < Time; i++)
             {
-                await connection.SendAsync(HttpConnection.Request("PUT", $"/v1/kv/load/{writer}/{i % 1000}", $"{body}{i}"));
+                await connection.SendAsync(Put($"load/{writer}/{i % 1000}", bytes: 256));
                 Interlocked.Increment(ref done);
             }
         }));
-        return done / Stopwatch.GetElapsedTime(began).TotalSeconds;
+        var rate = done / Stopwatch.GetElapsedTime(began).TotalSeconds;
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var stored = await http.GetFromJsonAsync<Entry[]>($"http://{address}/v1/kv/load/?recurse");
+        Array.ForEach(stored!, static entry => TestValues.CheckText(entry.Key, Encoding.UTF8.GetString(entry.Value)));
+        return rate;
     }
 
     /// <summary>Opens the blocking queries, changes the key, and returns the p99 of their response times in milliseconds.</summary>
     private async Task<double> WaitAsync(IPEndPoint address)
     {
         using var writer = await HttpConnection.OpenAsync(address);
-        await writer.SendAsync(HttpConnection.Request("PUT", "/v1/kv/watched", $"{Stopwatch.GetTimestamp()}"));
+        await writer.SendAsync(Put("watched", bytes: 24));
         var index = HttpConnection.Number((await writer.SendAsync(HttpConnection.Request("GET", "/v1/kv/watched"))).Span, "X-Consul-Index: "u8);
         var query = HttpConnection.Request("GET", $"/v1/kv/watched?index={index}&wait=5m");
+        var changed = TestValues.CreateText("watched", 24, write: Stopwatch.GetTimestamp());
+        var expected = Encoding.ASCII.GetBytes($"\"{Convert.ToBase64String(Encoding.ASCII.GetBytes(changed))}\"");
         var connections = new List<HttpConnection>();
         var began = 0L;
         var waits = new List<Task<TimeSpan>>();
@@ -132,8 +143,9 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
             connections.AddRange(opened);
             waits.AddRange(opened.Select(async connection =>
             {
-                await connection.SendAsync(query);
-                return Stopwatch.GetElapsedTime(Volatile.Read(ref began));
+                var answer = await connection.SendAsync(query);
+                var waited = Stopwatch.GetElapsedTime(Volatile.Read(ref began));
+                return answer.Span.IndexOf(expected) >= 0 ? waited : throw new InvalidDataException("a query was answered with a wrong value");
             }));
         }
 
@@ -144,9 +156,11 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
         }
 
         Volatile.Write(ref began, Stopwatch.GetTimestamp());
-        await writer.SendAsync(HttpConnection.Request("PUT", "/v1/kv/watched", $"{Stopwatch.GetTimestamp()}"));
+        await writer.SendAsync(HttpConnection.Request("PUT", "/v1/kv/watched", changed));
         var times = (await Task.WhenAll(waits)).Order().ToArray();
         connections.ForEach(static connection => connection.Dispose());
         return times[(int)(0.99 * (times.Length - 1))].TotalMilliseconds;
     }
+
+    private sealed record Entry(string Key, byte[] Value);
 }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Persistence;
+using Kv.Testing;
 
 namespace Kv.Load.Events;
 
@@ -7,13 +8,16 @@ namespace Kv.Load.Events;
 internal sealed class Entity : ReceivePersistentActor
 {
     private long _stored;
+    private long _intact;                                      // of the replayed events
     private bool _isDone;
 
     /// <summary>Creates the actor, which waits for <see cref="Begin"/>.</summary>
     public Entity(string id)
     {
         PersistenceId = id;
+        Recover<Stored>(stored => _intact += stored.IsIntact && stored.Entity == id ? 1 : 0);
         RecoverAny(static _ => { });
+        Command<CountIntact>(_ => Sender.Tell(_intact));
         Command<Begin>(_ =>
         {
             Sender.Tell(0L);
@@ -23,7 +27,7 @@ internal sealed class Entity : ReceivePersistentActor
         {
             if (!_isDone)
             {
-                Persist(new Stored(id, _stored, "a cart with 3 items, to be delivered on Monday"), _ =>
+                Persist(Stored.Of(id, _stored), _ =>
                 {
                     _stored++;
                     Self.Tell(new Next());
@@ -47,7 +51,17 @@ internal sealed class Entity : ReceivePersistentActor
     public sealed record End;
 
     /// <summary>The event, which both journals store as JSON.</summary>
-    public sealed record Stored(string Entity, long Number, string Text);
+    public sealed record Stored(string Entity, long Number, string Text)
+    {
+        internal bool IsIntact => Text == TextOf(Entity, Number);
+
+        public static Stored Of(string entity, long number) => new(entity, number, TextOf(entity, number));
+
+        private static string TextOf(string entity, long number) => TestValues.CreateText(entity, 48, number);
+    }
+
+    /// <summary>Asks for the number of replayed events that were intact.</summary>
+    public sealed record CountIntact;
 
     private sealed record Next;
 }

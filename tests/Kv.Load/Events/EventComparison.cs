@@ -89,6 +89,7 @@ internal sealed record EventComparison(int Rounds, TimeSpan Time, int Entities)
         await Task.Delay(Time);
         var stored = await Task.WhenAll(entities.Select(static entity => entity.Ask<long>(new Entity.End(), TimeSpan.FromMinutes(1))));
         var rate = stored.Sum() / Stopwatch.GetElapsedTime(begin).TotalSeconds;
+        await Task.WhenAll(stored.Select((events, i) => StoredEvents.CheckAsync(system, $"entity-{run}-{i}", events)));
         await host.StopAsync();
         return (rate, stored.Sum());
     }

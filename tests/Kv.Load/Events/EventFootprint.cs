@@ -32,16 +32,11 @@ internal sealed record EventFootprint(int Events)
         await Task.Delay(TimeSpan.FromSeconds(5));
         var empty = server.ResidentBytes();
         var begin = Stopwatch.GetTimestamp();
-        var builder = Host.CreateApplicationBuilder();
-        builder.Logging.ClearProviders();
-        builder.Services.AddAkka(
-            "load", akka =>
-                akka.WithKvPersistence($"http://{server.Client}").AddHocon(ConfigurationFactory.ParseString("akka.loglevel = OFF"), HoconAddMode.Prepend));
-        using (var host = builder.Build())
+        var rounds = Events / Entities / AtOnce;
+        using (var host = BuildHost(server))
         {
             await host.StartAsync();
             var system = host.Services.GetRequiredService<ActorSystem>();
-            var rounds = Events / Entities / AtOnce;
             await Task.WhenAll(Enumerable.Range(0, Entities).Select(async i =>
             {
                 var entity = system.ActorOf(Props.Create(() => new Filler($"entity-{i}")));
@@ -66,6 +61,26 @@ internal sealed record EventFootprint(int Events)
                 CultureInfo.InvariantCulture,
                 $"| {count} | {seconds:0} s | {server.ResidentBytes() / MebiByte:0} MiB | {empty / MebiByte:0} MiB |"
                     + $" {files / MebiByte:0} MiB | {charged / MebiByte:0} MiB |"));
+        await CheckStoredAsync(server, eventsOfEach: rounds * AtOnce);
+    }
+
+    private static IHost BuildHost(Target server)
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.Logging.ClearProviders();
+        builder.Services.AddAkka(
+            "load", akka =>
+                akka.WithKvPersistence($"http://{server.Client}").AddHocon(ConfigurationFactory.ParseString("akka.loglevel = OFF"), HoconAddMode.Prepend));
+        return builder.Build();
+    }
+
+    private static async Task CheckStoredAsync(Target server, long eventsOfEach)
+    {
+        using var host = BuildHost(server);
+        await host.StartAsync();
+        var system = host.Services.GetRequiredService<ActorSystem>();
+        await Task.WhenAll(Enumerable.Range(0, Entities).Select(i => StoredEvents.CheckAsync(system, $"entity-{i}", eventsOfEach)));
+        await host.StopAsync();
     }
 
     private sealed class Filler : ReceivePersistentActor
@@ -79,7 +94,7 @@ internal sealed record EventFootprint(int Events)
             Command<int>(count =>
             {
                 var (asker, last) = (Sender, _number + count);
-                PersistAll(Enumerable.Range(0, count).Select(_ => new Entity.Stored(id, ++_number, "a cart with 3 items, to be delivered on Monday")), stored =>
+                PersistAll(Enumerable.Range(0, count).Select(_ => Entity.Stored.Of(id, ++_number)), stored =>
                 {
                     if (stored.Number == last)
                     {

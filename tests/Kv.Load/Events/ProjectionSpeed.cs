@@ -48,7 +48,8 @@ internal sealed record ProjectionSpeed(TimeSpan Time, int Entities, int Rate)
 
     private static async Task CountAsync(KvProjectionBatch batch, KvProjectionContext counts)
     {
-        foreach (var (id, added) in batch.Events.CountBy(static envelope => envelope.PersistenceId))
+        var intact = batch.Events.Where(static envelope => envelope.Event is Entity.Stored { IsIntact: true });      // so a wrong event fails the count
+        foreach (var (id, added) in intact.CountBy(static envelope => envelope.PersistenceId))
         {
             var count = await counts.GetAsync(id) is { } stored ? long.Parse(stored.Span, CultureInfo.InvariantCulture) : 0;
             counts.Put(id, $"{count + added}");
@@ -89,7 +90,7 @@ internal sealed record ProjectionSpeed(TimeSpan Time, int Entities, int Rate)
         {
             for (var due = clock.Elapsed.TotalSeconds * Rate; sent < due; sent++)
             {
-                entities[sent % Entities].Tell(new Entity.Stored(run, sent, "a cart with 3 items, to be delivered on Monday"));
+                entities[sent % Entities].Tell(Entity.Stored.Of(run, sent));
             }
         }
 

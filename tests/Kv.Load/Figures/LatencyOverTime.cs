@@ -48,6 +48,7 @@ internal static class LatencyOverTime
 
             await Task.Delay(Rest);
         });
+        await StoredValues.CheckAsync(cluster.Members[1]);
         return new Timeline(cluster.Name, puts, events);
     }
 
@@ -62,16 +63,8 @@ internal static class LatencyOverTime
 
     private static async Task FillAsync(ServerCluster cluster)
     {
-        var value = new byte[ValueBytes];
-        Random.Shared.NextBytes(value);
         using var connections = await Connections.OpenAsync(cluster.Members[0], 10);
-        var loop = new ClosedLoop(Put, (number, scratch) =>
-        {
-            var message = new Message(scratch);
-            message.Bytes(1, Keys.Write(stackalloc byte[32], "big/", number % KeyCount));
-            message.Bytes(2, value);
-            return message.Written;
-        });
+        var loop = new ClosedLoop(Put, static (number, scratch) => KvWorkloads.MakePut(scratch, "big/", number % KeyCount, ValueBytes));
         await loop.RunAsync(connections, 500, TimeSpan.FromMinutes(5), KeyCount * Versions);
         loop.ThrowIfFailed(cluster);
     }

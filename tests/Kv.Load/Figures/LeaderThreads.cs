@@ -37,6 +37,7 @@ internal static class LeaderThreads
             await Console.Error.WriteLineAsync($"  threads under {workload.Name} round {round}/{plan.Rounds}: {result}");
         }
 
+        await StoredValues.CheckAsync(cluster);
         await cluster.WaitReadyAsync();
         return cluster.Members[0] == leader ? costs : throw new InvalidOperationException($"The leader changed under {workload.Name}.");
     }

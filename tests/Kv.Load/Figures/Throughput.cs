@@ -27,7 +27,7 @@ internal static class Throughput
     {
         var own = KvWorkloads.Named(writes ? "put-1000" : "get-1000");
         var workload = byBenchmark
-            ? own with { Name = $"{own.Name} on {plan.Members} by benchmark", Run = new EtcdBenchmark(writes).RunAsync }
+            ? own with { Name = $"{own.Name} on {plan.Members} by benchmark", Run = new EtcdBenchmark(writes).RunAsync, HasForeignValues = true }
             : own with { Name = $"{own.Name} on {plan.Members}", Run = (server, time) => RunWithOwnCpuAsync(own, server, time) };
         var (a, b) = await Compare.RunAsync(ours, ServerKind.Etcd, workload, plan);
         Pair Medians(Func<Result, double> of) => new(Table.Median(a.Select(of)), Table.Median(b.Select(of)));

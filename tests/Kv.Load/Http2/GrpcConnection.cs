@@ -3,12 +3,16 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Kv.Load.Servers;
+using Kv.Load.Workloads;
 
 namespace Kv.Load.Http2;
 
 /// <summary>Handles the responses of a call. All calls of one connection run on its read loop, one at a time.</summary>
 internal interface ICallHandler
 {
+    /// <summary>Whether the connection checks the values in the responses. A wrong one fails <see cref="GrpcConnection.Ended"/>.</summary>
+    bool ChecksValues => true;
+
     /// <summary>Handles one complete response message.</summary>
     void OnMessage(GrpcConnection connection, int stream, ReadOnlySpan<byte> message);
 
@@ -55,6 +59,7 @@ internal sealed class GrpcConnection : IDisposable
     }
 
     /// <summary>Completes when the read loop ends: with null after <see cref="Dispose"/>, and otherwise with the reason.</summary>
+    /// <remarks>It fails with <see cref="InvalidDataException"/> after a wrong response, so that no caller takes that for a reason to reconnect.</remarks>
     public Task<Exception?> Ended { get; private set; } = Task.FromResult<Exception?>(null);
 
     /// <summary>Set to false to simulate a stalled client, which stops reading from the socket.</summary>
@@ -111,7 +116,8 @@ internal sealed class GrpcConnection : IDisposable
         {
             var stream = _nextStream;
             _nextStream += 2;
-            _calls[stream] = new Call(handler) { Window = _initialStreamWindow };
+            var check = handler.ChecksValues ? ResponseCheck.For(path, message) : default;
+            _calls[stream] = new Call(handler) { Window = _initialStreamWindow, Responses = check };
             var at = _filling.Length;
             _filling.WriteFrameHeader(0, FrameHeaders, EndHeaders, stream);
             var bodyAt = _filling.Length;
@@ -466,6 +472,8 @@ internal sealed class GrpcConnection : IDisposable
 
         public long Unacknowledged { get; set; }
 
+        public ResponseCheck Responses { get; init; }
+
         public bool Answered { get; private set; }
 
         public void Append(GrpcConnection connection, int stream, ReadOnlySpan<byte> payload)
@@ -511,7 +519,9 @@ internal sealed class GrpcConnection : IDisposable
                 }
 
                 Answered = true;
-                Handler.OnMessage(connection, stream, bytes.Slice(5, length));
+                var message = bytes.Slice(5, length);
+                Responses.Check(message);
+                Handler.OnMessage(connection, stream, message);
                 bytes = bytes[(5 + length)..];
             }
 

@@ -101,9 +101,10 @@ internal sealed class LatencyComparison(Plan plan)
         }
 
         var results = new List<LatencyResult>();
-        foreach (var (cluster, leader, _, all) in runs)
+        foreach (var (cluster, leader, called, all) in runs)
         {
             results.Add(new LatencyResult(all, HasNewLeader: await cluster.FindLeaderAsync() != leader));
+            await StoredValues.CheckAsync(called);
         }
 
         return [.. results];

@@ -20,6 +20,9 @@ internal sealed class MemberLink : IDisposable
         _connection = connection;
     }
 
+    /// <summary>Describes a wrong response, after which the link answers no calls; null if there was none.</summary>
+    public string? Fault => _connection.Ended.Exception?.InnerException?.Message;
+
     /// <summary>Waits before a failed call is repeated.</summary>
     public static Task PauseAsync() => Task.Delay(RetryPause);
 

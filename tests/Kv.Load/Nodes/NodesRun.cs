@@ -149,6 +149,7 @@ internal sealed class NodesRun(StartedServer server, int nodes, NodesPlan plan) 
         var repeated = _resources.Sum(static resource => resource.Repeated);
         string?[] faults =
         [
+            .. _links.Select(static link => link.Fault),
             _schedule.Fault,
             .. _watches.Select(static pair => pair.Watch.Fault),
             _schedule.IsIdle ? null : "writes are unanswered",

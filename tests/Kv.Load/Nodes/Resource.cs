@@ -1,7 +1,4 @@
-using System.Buffers.Binary;
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
 using Kv.Load.Workloads;
@@ -15,8 +12,6 @@ internal sealed class Resource(string name, int valueBytes, int count, MemberLin
     private const string Txn = "/etcdserverpb.KV/Txn";
     private const int KeyBytes = 80, OverheadBytes = 4 * KeyBytes, PutsAtOnce = 100;
     private const int RangeField = 1, PutField = 2, DeleteField = 3;
-
-    private static readonly byte[] Noise = RandomNumberGenerator.GetBytes(1 << 20);
 
     private long _written;
     private long _repeated;
@@ -136,12 +131,8 @@ internal sealed class Resource(string name, int valueBytes, int count, MemberLin
     [SkipLocalsInit]
     private void AddPut(ref Message txn, scoped ReadOnlySpan<byte> key, long lease)
     {
-        Span<byte> value = stackalloc byte[valueBytes];
-        Noise.AsSpan(Random.Shared.Next(Noise.Length - valueBytes), valueBytes).CopyTo(value);
-        BinaryPrimitives.WriteInt64BigEndian(value, Stopwatch.GetTimestamp());
         var put = new Message(stackalloc byte[valueBytes + OverheadBytes]);
-        put.Bytes(1, key);
-        put.Bytes(2, value);
+        put.Put(key, valueBytes);
         put.Number(3, lease);
         AddOperation(ref txn, 2, PutField, put.Written);
     }

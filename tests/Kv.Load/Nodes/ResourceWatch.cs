@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Kv.Load.Workloads;
+using Kv.Testing;
 
 namespace Kv.Load.Nodes;
 
@@ -65,7 +66,7 @@ internal sealed class ResourceWatch(long revision)
 
         if (!isDelete)
         {
-            Delays.Add((long)Stopwatch.GetElapsedTime(Keys.ReadStamp(ProtoFields.Find(current, 5))).TotalNanoseconds);
+            Delays.Add((long)Stopwatch.GetElapsedTime(TestValues.WriteOf(ProtoFields.Find(current, 5))).TotalNanoseconds);
         }
 
         revision = next;

@@ -13,8 +13,8 @@ internal sealed class BusyTeam(SharedCluster cluster, Connections connections, T
 
     public IEnumerable<(string Name, Func<Task<double>> RunAsync)> Loads =>
     [
-        ("has 1,000 small puts in flight", () => RepeatAsync("Put", Put(256), clients: 1000)),
-        ("has 16 puts of 1 MB in flight", () => RepeatAsync("Put", Put(LargeBytes), clients: 16)),
+        ("has 1,000 small puts in flight", () => PutAsync(256, clients: 1000)),
+        ("has 16 puts of 1 MB in flight", () => PutAsync(LargeBytes, clients: 16)),
         ("writes 1 MB nodes through ZooKeeper from 16 clients", WriteNodesAsync),
         ("lists 200,000 keys from four clients", () => RepeatAsync("Range", Range(AllKeys), clients: 4)),
         ("sorts them four times in write transactions, from four clients", () => RepeatAsync("Txn", Sorts(AllKeys), clients: 4)),
@@ -24,14 +24,15 @@ internal sealed class BusyTeam(SharedCluster cluster, Connections connections, T
 
     public async Task FillAsync()
     {
-        var loop = new ClosedLoop(Service + "Put", static (number, scratch) => KvWorkloads.MakePut(scratch, "busy/k", number));
+        var loop = new ClosedLoop(Service + "Put", static (number, scratch) => KvWorkloads.MakePut(scratch, "busy/k/", number));
         await loop.RunAsync(connections, 1000, TimeSpan.FromMinutes(2), AllKeys);
         loop.ThrowIfFailed(cluster.Server);
     }
 
-    private static PutRequest Put(int bytes) => new() { Key = ByteString.CopyFromUtf8("busy/value"), Value = ByteString.CopyFrom(new byte[bytes]) };
+    private static PutRequest Put(int bytes) => PutRequest.Parser.ParseFrom(KvWorkloads.MakePut(new byte[bytes + 64], "busy/value/", 0, bytes));
 
-    private static RangeRequest Range(int keys) => new() { Key = ByteString.CopyFromUtf8("busy/k"), RangeEnd = ByteString.CopyFromUtf8($"busy/k{keys:D10}") };
+    private static RangeRequest Range(int keys) =>
+        new() { Key = ByteString.CopyFromUtf8("busy/k/"), RangeEnd = ByteString.CopyFromUtf8($"busy/k/{keys:D10}") };
 
     private static TxnRequest Sorts(int keys)
     {
@@ -40,10 +41,22 @@ internal sealed class BusyTeam(SharedCluster cluster, Connections connections, T
         return new TxnRequest { Success = { Enumerable.Repeat(new RequestOp { RequestRange = range }, 4), new RequestOp { RequestPut = Put(1) } } };
     }
 
-    private async Task<double> RepeatAsync(string method, IMessage request, int clients)
+    private Task<double> RepeatAsync(string method, IMessage request, int clients)
     {
         var bytes = request.ToByteArray();
-        var loop = new ClosedLoop(Service + method, (_, _) => bytes);
+        return RunAsync(new ClosedLoop(Service + method, (_, _) => bytes), clients);
+    }
+
+    private async Task<double> PutAsync(int bytes, int clients)
+    {
+        var loop = new ClosedLoop(Service + "Put", (_, scratch) => KvWorkloads.MakePut(scratch, "busy/value/", 0, bytes), maxBytes: bytes + 64);
+        var rate = await RunAsync(loop, clients);
+        await StoredValues.CheckAsync(connections[0], "busy/value/");
+        return rate;
+    }
+
+    private async Task<double> RunAsync(ClosedLoop loop, int clients)
+    {
         var (elapsed, latencies) = await loop.RunAsync(connections, clients, time);
         return (latencies.Count - loop.Failed) / elapsed.TotalSeconds;
     }

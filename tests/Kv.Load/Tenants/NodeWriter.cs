@@ -3,13 +3,14 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Kv.Testing;
 
 namespace Kv.Load.Tenants;
 
 /// <summary>A minimal ZooKeeper client that overwrites one node, in a session of four seconds.</summary>
 internal static class NodeWriter
 {
-    private const int Create = 1, SetData = 5, PingXid = -2;
+    private const int Create = 1, GetData = 4, SetData = 5, PingXid = -2;
 
     /// <summary>Returns the number of writes.</summary>
     /// <exception cref="IOException">A write failed, or the server closed the connection.</exception>
@@ -22,17 +23,20 @@ internal static class NodeWriter
         byte[] openAcl = [.. Number(1), .. Number(31), .. Text("world"), .. Text("anyone")];
         await CallAsync(stream, Sized([.. Number(1), .. Number(Create), .. Text(path), .. Sized([]), .. openAcl, .. Number(0)]));
 
-        var write = Sized([.. Number(2), .. Number(SetData), .. Text(path), .. Sized(new byte[bytes]), .. Number(-1)]);
         var count = 0;
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < time; count++)
         {
-            var reply = await CallAsync(stream, write);
+            var value = TestValues.Create(path, bytes, write: Stopwatch.GetTimestamp());
+            var reply = await CallAsync(stream, Sized([.. Number(2), .. Number(SetData), .. Text(path), .. Sized(value), .. Number(-1)]));
             if (BinaryPrimitives.ReadInt32BigEndian(reply.AsSpan(12)) is var error and not 0)
             {
                 throw new IOException($"setData failed with {error}");
             }
         }
 
+        const int DataOffset = 20;                             // after the header and the length
+        var stored = await CallAsync(stream, Sized([.. Number(3), .. Number(GetData), .. Text(path), 0]));
+        TestValues.Check(path, stored.AsSpan(DataOffset, bytes));
         return count;
     }
 

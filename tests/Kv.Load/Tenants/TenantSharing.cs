@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Kv.Load.Http2;
 using Kv.Load.Servers;
 using Kv.Load.Workloads;
+using Kv.Testing;
 using static System.FormattableString;
 
 namespace Kv.Load.Tenants;
@@ -23,8 +24,10 @@ internal sealed record TenantSharing(ServerKind Kind, string DataRoot, TimeSpan 
         var elections = await ElectionsAsync(cluster);
 
         var key = ByteString.CopyFromUtf8("quiet/key");
+        var value = ByteString.CopyFrom(TestValues.Create(key.Span, 16));
         await UnaryCall.CallAsync(quiet[0], "/etcdserverpb.Lease/LeaseGrant", new LeaseGrantRequest { ID = Lease, TTL = 4 }.ToByteArray());
-        await using var puts = new QuietCalls(quiet, "/etcdserverpb.KV/Put", new PutRequest { Key = key, Lease = Lease });     // fails if the lease ends
+        var put = new PutRequest { Key = key, Value = value, Lease = Lease };      // fails if the lease ends
+        await using var puts = new QuietCalls(quiet, "/etcdserverpb.KV/Put", put);
         await using var gets = new QuietCalls(quiet, "/etcdserverpb.KV/Range", new RangeRequest { Key = key });
         await using var renewals = new QuietCalls(quiet, "/etcdserverpb.Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = Lease });
         QuietCalls[] calls = [puts, gets, renewals];
@@ -61,6 +64,8 @@ internal sealed record TenantSharing(ServerKind Kind, string DataRoot, TimeSpan 
             await Task.Delay(Time);
             var after = await UsedSecondsAsync(cluster);
             var rates = await together;
+            await StoredValues.CheckAsync(few[0], "few/");
+            await StoredValues.CheckAsync(many[0], "many/");
             var share = (after[0] - before[0]) / (after.Sum() - before.Sum());
             Console.WriteLine(Invariant($"| {bytes:N0} | 10 | {fewAlone.Rate:N0} | {rates[0].Rate:N0} | {share:P0} |"));
             Console.WriteLine(Invariant($"| {bytes:N0} | 1,000 | {manyAlone.Rate:N0} | {rates[1].Rate:N0} | {1 - share:P0} |"));
@@ -105,19 +110,15 @@ internal sealed record TenantSharing(ServerKind Kind, string DataRoot, TimeSpan 
         using var connections = await cluster.ConnectAsync(teams);
         var before = cluster.Server.CpuSeconds();
         var runs = await Task.WhenAll(teams.Zip(connections, (team, connection) => PutAsync(cluster, [connection], team, clients: 10, bytes: 256)));
-        return (cluster.Server.CpuSeconds() - before) / runs.Sum(static run => run.Count);
+        var used = cluster.Server.CpuSeconds() - before;
+        await Task.WhenAll(teams.Zip(connections, static (team, connection) => StoredValues.CheckAsync(connection, $"{team}/")));
+        return used / runs.Sum(static run => run.Count);
     }
 
     private async Task<(long Count, double Rate)> PutAsync(SharedCluster cluster, List<GrpcConnection> connections, string team, int clients, int bytes)
     {
-        var (prefix, value) = ($"{team}/", new byte[bytes]);
-        var loop = new ClosedLoop("/etcdserverpb.KV/Put", (number, scratch) =>
-        {
-            var message = new Message(scratch);
-            message.Bytes(1, Keys.Write(stackalloc byte[32], prefix, number % 1000));
-            message.Bytes(2, value);
-            return message.Written;
-        });
+        var prefix = $"{team}/";
+        var loop = new ClosedLoop("/etcdserverpb.KV/Put", (number, scratch) => KvWorkloads.MakePut(scratch, prefix, number % 1000, bytes));
         var (elapsed, latencies) = await loop.RunAsync(connections, clients, Time);
         loop.ThrowIfFailed(cluster.Server);
         return (latencies.Count, latencies.Count / elapsed.TotalSeconds);

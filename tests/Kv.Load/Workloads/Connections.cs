@@ -39,14 +39,24 @@ internal sealed class Connections : List<GrpcConnection>, IDisposable
         }
     }
 
+    /// <exception cref="InvalidDataException">One of them has received a wrong response.</exception>
+    public void ThrowIfWrong() => Find(static connection => connection.Ended.IsFaulted)?.Ended.GetAwaiter().GetResult();
+
     /// <inheritdoc/>
     public void Dispose() => ForEach(static connection => connection.Dispose());
 
     private static async Task WatchAsync(GrpcConnection connection, Counter counter)
     {
-        if (await connection.Ended is { } reason)
+        try
         {
-            counter.Fail(new IOException("A connection broke.", reason));
+            if (await connection.Ended is { } reason)
+            {
+                counter.Fail(new IOException("A connection broke.", reason));
+            }
+        }
+        catch (InvalidDataException wrong)
+        {
+            counter.Fail(wrong);
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Kv.Load.Servers;
+using Kv.Testing;
 using Kv.Testing.Processes;
 
 namespace Kv.Load.Workloads;
@@ -59,13 +60,28 @@ internal static class KubeApiServerWorkload
             {
                 throw new InvalidOperationException($"{method} {path} was answered with {status}: {answer}");
             }
+
+            CheckTexts(answer);
+        }
+    }
+
+    /// <summary>Checks a config map, or a list of them. Other objects have no text.</summary>
+    private static void CheckTexts(JsonNode? answer)
+    {
+        var isList = (string?)answer?["kind"] == "ConfigMapList";
+        var isMap = (string?)answer?["kind"] == "ConfigMap";
+        IEnumerable<JsonNode?> maps = isList ? answer!["items"]!.AsArray() : [];
+        foreach (var map in isMap ? [answer] : maps)
+        {
+            var name = (string)map!["metadata"]!["name"]!;
+            TestValues.CheckText(name, (string?)map["data"]?["text"] ?? "");
         }
     }
 
     private static JsonObject Object(string name) => new()
     {
         ["metadata"] = new JsonObject { ["name"] = name },
-        ["data"] = name == "load" ? null : new JsonObject { ["text"] = new string('x', 1000) },
+        ["data"] = name == "load" ? null : new JsonObject { ["text"] = TestValues.CreateText(name, 1000) },
     };
 
     private static string[] FlagsFor(Target server)

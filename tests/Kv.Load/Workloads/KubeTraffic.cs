@@ -21,7 +21,6 @@ internal sealed class KubeTraffic : PacedCalls
     private const string Txn = "/etcdserverpb.KV/Txn", Range = "/etcdserverpb.KV/Range";
     private const int PodsOfNode = 10, Outstanding = 2000, PageKeys = 500, ModTarget = 2;
     private static readonly string[] s_prefixes = ["/registry/leases/", "/registry/minions/", "/registry/pods/", "/registry/events/"];
-    private static readonly byte[] s_text = [.. Enumerable.Range(0, 30_000).Select(static i => (byte)('a' + (i % 26)))];
     private static readonly Call[] s_cycle = MakeCycle();
 
     private readonly Queue<Item>[] _free = [new(), new(), new(), new()];
@@ -159,12 +158,8 @@ internal sealed class KubeTraffic : PacedCalls
             Kind.Pod => 3000,
             _ => 800,
         };
-        Span<byte> value = stackalloc byte[length];
-        s_text.AsSpan(0, length).CopyTo(value);
-        WatchGroup.Stamp(value, due);
         var put = new Message(into);
-        put.Bytes(1, key);
-        put.Bytes(2, value);
+        put.Put(key, length, due);
         return put.Written;
     }
 

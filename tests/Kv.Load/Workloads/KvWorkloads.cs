@@ -6,8 +6,7 @@ namespace Kv.Load.Workloads;
 internal static class KvWorkloads
 {
     private const string Put = "/etcdserverpb.KV/Put", Range = "/etcdserverpb.KV/Range", Txn = "/etcdserverpb.KV/Txn";
-    private const int BigKeys = 200_000;
-    private static readonly byte[] Value = MakeValue();
+    private const int BigKeys = 200_000, ValueBytes = 256;
 
     /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
@@ -55,20 +54,19 @@ internal static class KvWorkloads
         return meter.Take(latencies.Count, latencies, elapsed);
     }
 
-    /// <summary>A put of a 256-byte value.</summary>
-    public static ReadOnlySpan<byte> MakePut(Span<byte> scratch, string prefix, long number)
+    /// <summary>A put of a numbered key.</summary>
+    /// <inheritdoc cref="Message.Put" path="/param"/>
+    public static ReadOnlySpan<byte> MakePut(Span<byte> scratch, string prefix, long number, int valueBytes = ValueBytes, long? began = null)
     {
         var message = new Message(scratch);
-        message.Bytes(1, Keys.Write(stackalloc byte[32], prefix, number));
-        message.Bytes(2, Value);
+        message.Put(Keys.Write(stackalloc byte[32], prefix, number), valueBytes, began);
         return message.Written;
     }
 
     private static ReadOnlySpan<byte> MakeScatteredPut(Span<byte> scratch, long number)
     {
         var message = new Message(scratch);
-        message.Bytes(1, Keys.WriteScattered(stackalloc byte[16], number));
-        message.Bytes(2, Value);
+        message.Put(Keys.WriteScattered(stackalloc byte[16], number), ValueBytes);
         return message.Written;
     }
 
@@ -118,8 +116,7 @@ internal static class KvWorkloads
         compare.Number(2, 1);
         compare.Bytes(3, key);
         var put = new Message(stackalloc byte[512]);
-        put.Bytes(1, key);
-        put.Bytes(2, Value);
+        put.Put(key, ValueBytes);
         var success = new Message(stackalloc byte[520]);
         success.Bytes(2, put.Written);
         var range = new Message(stackalloc byte[64]);
@@ -131,16 +128,5 @@ internal static class KvWorkloads
         message.Bytes(2, success.Written);
         message.Bytes(3, failure.Written);
         return message.Written;
-    }
-
-    private static byte[] MakeValue()
-    {
-        var value = new byte[256];
-        for (var i = 0; i < value.Length; i++)
-        {
-            value[i] = (byte)('a' + (i % 26));
-        }
-
-        return value;
     }
 }

@@ -134,7 +134,7 @@ internal static class LeaseWorkloads
         var loop = new ClosedLoop(Put, (i, scratch) =>
         {
             var message = new Message(scratch);
-            message.Bytes(1, Keys.Write(stackalloc byte[64], prefix, i));
+            message.Put(Keys.Write(stackalloc byte[64], prefix, i), valueBytes: 16);
             message.Number(3, first + (i * KeysEvery));
             return message.Written;
         });

@@ -27,19 +27,10 @@ internal static class ListWorkloads
     {
         var order = Enumerable.Range(0, keys).ToArray();
         new Random(1).Shuffle(order);
-        var value = new byte[valueBytes];
         using var connections = await Connections.OpenAsync(server, 10);
-        var loop = new ClosedLoop(Put, Make, valueBytes + 256);
+        var loop = new ClosedLoop(Put, (number, scratch) => KvWorkloads.MakePut(scratch, Prefix, order[number % keys], valueBytes), valueBytes + 256);
         await loop.RunAsync(connections, 500, TimeSpan.FromMinutes(5), keys);
         loop.ThrowIfFailed(server);
-
-        ReadOnlySpan<byte> Make(long number, Span<byte> scratch)
-        {
-            var message = new Message(scratch);
-            message.Bytes(1, Keys.Write(stackalloc byte[32], Prefix, order[number % keys]));
-            message.Bytes(2, value);
-            return message.Written;
-        }
     }
 
     /// <summary>The start is included, because etcd reads its whole database then.</summary>

@@ -9,7 +9,6 @@ internal static class LostVolumeWorkload
     private const string Put = "/etcdserverpb.KV/Put";
     private const int KeyCount = 100_000, ValueBytes = 10_000, Outstanding = 100;
     private static readonly TimeSpan _limit = TimeSpan.FromMinutes(2), _step = TimeSpan.FromSeconds(1);
-    private static readonly byte[] _value = [.. Enumerable.Range(0, ValueBytes).Select(static i => (byte)('a' + (i % 26)))];
 
     /// <summary>The workload. The members need <c>--manage-members</c>.</summary>
     public static Workload Workload { get; } = new(
@@ -30,7 +29,7 @@ internal static class LostVolumeWorkload
         }
 
         using var connections = await Connections.OpenAsync(leader, 10);
-        var fill = new ClosedLoop(Put, MakeLargePut);
+        var fill = new ClosedLoop(Put, static (i, scratch) => KvWorkloads.MakePut(scratch, "large/", i, ValueBytes));
         await fill.RunAsync(connections, Outstanding, _limit, KeyCount);
         fill.ThrowIfFailed(server);
         var target = (await ServerCluster.StatusAsync(leader))?.Revision
@@ -79,13 +78,5 @@ internal static class LostVolumeWorkload
 
             return Stopwatch.GetElapsedTime(started).TotalSeconds;
         }
-    }
-
-    private static ReadOnlySpan<byte> MakeLargePut(long number, Span<byte> scratch)
-    {
-        var message = new Message(scratch);
-        message.Bytes(1, Keys.Write(stackalloc byte[32], "large/", number));
-        message.Bytes(2, _value);
-        return message.Written;
     }
 }

@@ -1,5 +1,6 @@
-using System.Buffers.Binary;
+using System.Diagnostics;
 using System.Text;
+using Kv.Testing;
 
 namespace Kv.Load.Workloads;
 
@@ -19,6 +20,17 @@ internal ref struct Message(Span<byte> buffer)
         Varint((ulong)value.Length);
         value.CopyTo(_buffer[_length..]);
         _length += value.Length;
+    }
+
+    /// <summary>The key and the value of a put. The value is one of <see cref="TestValues"/>.</summary>
+    /// <param name="began">A timestamp, from which watchers measure their delay; now by default.</param>
+    public void Put(scoped ReadOnlySpan<byte> key, int valueBytes, long? began = null)
+    {
+        Bytes(1, key);
+        Varint((2 << 3) | 2);
+        Varint((ulong)valueBytes);
+        TestValues.Fill(_buffer.Slice(_length, valueBytes), key, began ?? Stopwatch.GetTimestamp());
+        _length += valueBytes;
     }
 
     /// <summary>An integer, bool or enum field.</summary>
@@ -73,6 +85,14 @@ internal static class Keys
         return into[..16];
     }
 
+    /// <summary>Whether a key has one of these two forms. A prefix ends with a slash.</summary>
+    public static bool IsOwn(ReadOnlySpan<byte> key)
+    {
+        var isNumbered = key.Length > 10 && key[^11] == '/' && !key[^10..].ContainsAnyExceptInRange((byte)'0', (byte)'9');
+        var isScattered = key.Length == 16 && !key[8..].ContainsAnyExcept((byte)0);
+        return isNumbered || isScattered;
+    }
+
     /// <summary>Reads one varint, for the few response fields that matter here.</summary>
     public static ulong ReadVarint(ref ReadOnlySpan<byte> from)
     {
@@ -88,7 +108,4 @@ internal static class Keys
             }
         }
     }
-
-    /// <summary>Big-endian number at the start of a value.</summary>
-    public static long ReadStamp(ReadOnlySpan<byte> value) => BinaryPrimitives.ReadInt64BigEndian(value);
 }

@@ -16,8 +16,6 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
     private const int PutsPerSecond = 1000, MaxOutstanding = 1000;
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(10);
 
-    private readonly byte[] _value = [.. Enumerable.Range(0, valueBytes).Select(static i => (byte)('a' + (i % 26)))];
-
     /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
@@ -154,8 +152,7 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
     private ReadOnlySpan<byte> Make(long number, Span<byte> scratch)
     {
         var message = new Message(scratch);
-        message.Bytes(1, Key(stackalloc byte[32], number % keys));
-        message.Bytes(2, _value);
+        message.Put(Key(stackalloc byte[32], number % keys), valueBytes);
         return message.Written;
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Kv.Load.Http2;
 using Kv.Load.Servers;
+using Kv.Testing;
 
 namespace Kv.Load.Workloads;
 
@@ -8,7 +9,7 @@ namespace Kv.Load.Workloads;
 internal delegate ReadOnlySpan<byte> MakeKey(long number, Span<byte> scratch);
 
 /// <summary>Many watchers, multiplexed over several connections with one stream each.</summary>
-/// <remarks>The first eight bytes of each watched value hold the start time of its put; see <see cref="Stamp"/>.</remarks>
+/// <remarks>Each watched value holds the start time of its put: see <see cref="Message.Put"/>.</remarks>
 internal sealed class WatchGroup : IDisposable
 {
     private const string Path = "/etcdserverpb.Watch/Watch";
@@ -64,16 +65,13 @@ internal sealed class WatchGroup : IDisposable
         }
     }
 
-    /// <summary>Writes the current time into the value of a put, for the watchers' latency measurement.</summary>
-    public static void Stamp(Span<byte> value, long timestamp) =>
-        System.Buffers.Binary.BinaryPrimitives.WriteInt64BigEndian(value, timestamp);
-
     /// <summary>Stops or resumes reading on all connections.</summary>
     public void SetReading(bool reading) => _connections.ForEach(connection => connection.Reading = reading);
 
     /// <summary>The time from put start to event of every event so far, or since the last call. Call it while no event is due.</summary>
     public Latencies TakeLatencies()
     {
+        _connections.ThrowIfWrong();
         var merged = new Latencies();
         foreach (var lane in _lanes)
         {
@@ -153,7 +151,7 @@ internal sealed class WatchGroup : IDisposable
                             var value = ProtoFields.Find(ProtoFields.Find(fields.Bytes, EventKv), KvValue);
                             if (value.Length >= sizeof(long))   // a delete has no value, only its count matters
                             {
-                                _latencies.Add((long)Stopwatch.GetElapsedTime(Keys.ReadStamp(value)).TotalNanoseconds);
+                                _latencies.Add((long)Stopwatch.GetElapsedTime(TestValues.WriteOf(value)).TotalNanoseconds);
                             }
 
                             events++;

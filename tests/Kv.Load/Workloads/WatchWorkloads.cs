@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Kv.Load.Servers;
 
 namespace Kv.Load.Workloads;
@@ -7,7 +6,7 @@ namespace Kv.Load.Workloads;
 internal static class WatchWorkloads
 {
     private const string Put = "/etcdserverpb.KV/Put";
-    private const int WatchConnections = 100, ValueBytes = 256, ManyKeys = 10_000, StallKeys = 999;
+    private const int WatchConnections = 100, ManyKeys = 10_000, StallKeys = 999;
     private const int StallPutsPerSecond = 1000, StallWindow = 65_535;
     private const int LargeKeys = 100, LargeBytes = 50_000, ListReaders = 10;
     private static readonly TimeSpan DeliveryLimit = TimeSpan.FromSeconds(30);
@@ -23,18 +22,6 @@ internal static class WatchWorkloads
         new("stalled-watcher", "999 watchers, then one more that stops reading for 6 times --seconds, under 1,000 puts/s", null, StalledAsync),
     ];
 
-    /// <summary>A put of a 256-byte value that begins with <paramref name="stamp"/>.</summary>
-    public static ReadOnlySpan<byte> MakeStampedPut(Span<byte> scratch, string prefix, long number, long stamp)
-    {
-        Span<byte> value = stackalloc byte[ValueBytes];
-        value.Fill((byte)'v');
-        WatchGroup.Stamp(value, stamp);
-        var message = new Message(scratch);
-        message.Bytes(1, Keys.Write(stackalloc byte[32], prefix, number));
-        message.Bytes(2, value);
-        return message.Written;
-    }
-
     private static async Task<Result> OneKeyAsync(Target server, TimeSpan time)
     {
         const int Watchers = 1000;
@@ -45,7 +32,7 @@ internal static class WatchWorkloads
         var puts = 0L;
         while (meter.Elapsed < time)
         {
-            var request = MakeStampedPut(scratch, "one/", 0, Stopwatch.GetTimestamp()).ToArray();
+            var request = KvWorkloads.MakePut(scratch, "one/", 0).ToArray();
             await UnaryCall.CallAsync(writer[0], Put, request);
             await watchers.Events.UntilAsync(++puts * Watchers, DeliveryLimit);
         }
@@ -58,7 +45,7 @@ internal static class WatchWorkloads
     {
         using var watchers = await WatchGroup.OpenAsync(server, WatchConnections, ManyKeys, static (i, s) => Keys.Write(s, "many/", i));
         using var writers = await Connections.OpenAsync(server, 10);
-        var loop = new ClosedLoop(Put, static (i, s) => MakeStampedPut(s, "many/", i % ManyKeys, Stopwatch.GetTimestamp()));
+        var loop = new ClosedLoop(Put, static (i, s) => KvWorkloads.MakePut(s, "many/", i % ManyKeys));
         var meter = new Meter(server);
         var (_, puts) = await loop.RunAsync(writers, 100, time);
         loop.ThrowIfFailed(server);
@@ -74,7 +61,7 @@ internal static class WatchWorkloads
         using var writer = await Connections.OpenAsync(server, 1);
         using var readers = await Connections.OpenAsync(server, ListReaders);
         var lists = new ClosedLoop("/etcdserverpb.KV/Range", static (_, s) => KvWorkloads.MakeList(s, "large/", 0, 0));
-        await using var puts = new PacedPuts(writer, 10, 1, static (_, due, s) => MakeStampedPut(s, "paced/", 0, due));
+        await using var puts = new PacedPuts(writer, 10, 1, static (_, due, s) => KvWorkloads.MakePut(s, "paced/", 0, began: due));
         var meter = new Meter(server);
         var (elapsed, latencies) = await lists.RunAsync(readers, ListReaders, time);
         lists.ThrowIfFailed(server);
@@ -93,14 +80,7 @@ internal static class WatchWorkloads
     private static async Task FillLargeAsync(Target server)
     {
         using var connections = await Connections.OpenAsync(server, 1);
-        var value = new byte[LargeBytes];
-        var loop = new ClosedLoop(Put, (i, s) =>
-        {
-            var message = new Message(s);
-            message.Bytes(1, Keys.Write(stackalloc byte[32], "large/", i));
-            message.Bytes(2, value);
-            return message.Written;
-        });
+        var loop = new ClosedLoop(Put, static (i, s) => KvWorkloads.MakePut(s, "large/", i, LargeBytes));
         await loop.RunAsync(connections, 1, TimeSpan.FromMinutes(1), LargeKeys);
         loop.ThrowIfFailed(server);
     }
@@ -111,7 +91,8 @@ internal static class WatchWorkloads
     {
         using var watchers = await WatchGroup.OpenAsync(server, WatchConnections, StallKeys, static (i, s) => Keys.Write(s, "stall/", i));
         using var writers = await Connections.OpenAsync(server, 10);
-        await using var puts = new PacedPuts(writers, StallPutsPerSecond, 100, static (i, due, s) => MakeStampedPut(s, "stall/", i % StallKeys, due));
+        await using var puts = new PacedPuts(
+            writers, StallPutsPerSecond, 100, static (i, due, s) => KvWorkloads.MakePut(s, "stall/", i % StallKeys, began: due));
         await puts.RunForAsync(time / 2);                       // the first seconds warm up the heap and the caches
         watchers.TakeLatencies();
 

@@ -25,6 +25,9 @@ internal sealed record Workload(
     /// <summary>Whether the workload requires a cluster.</summary>
     public bool ClusterOnly { get; init; }
 
+    /// <summary>Whether another program writes the values, so that <see cref="StoredValues"/> cannot check them.</summary>
+    public bool HasForeignValues { get; init; }
+
     /// <summary>Whether it can be run on a server of that many members.</summary>
     public bool Suits(int members) => members == 1 ? !ClusterOnly : InCluster || ClusterOnly;
 }

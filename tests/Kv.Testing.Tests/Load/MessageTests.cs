@@ -43,11 +43,11 @@ public sealed class MessageTests
     [Fact]
     public void A_stamp_is_found_in_the_event_that_carries_it()
     {
-        var put = PutRequest.Parser.ParseFrom(WatchWorkloads.MakeStampedPut(new byte[512], "w/", 7, 123_456_789_012));
+        var put = PutRequest.Parser.ParseFrom(KvWorkloads.MakePut(new byte[512], "w/", 7, began: 123_456_789_012));
         var response = new WatchResponse { WatchId = 3 };
         response.Events.Add(new Kv.Actors.Protos.Mvccpb.Event { Kv = new() { Key = put.Key, Value = put.Value, ModRevision = 9 } });
         var kv = ProtoFields.Find(ProtoFields.Find(response.ToByteArray(), 11), 2);
-        Assert.Equal(123_456_789_012, Keys.ReadStamp(ProtoFields.Find(kv, 5)));
+        Assert.Equal(123_456_789_012, TestValues.WriteOf(ProtoFields.Find(kv, 5)));
         Assert.True(ProtoFields.Find(kv, 4).IsEmpty);
     }
 }

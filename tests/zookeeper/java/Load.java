@@ -1,7 +1,10 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
@@ -14,10 +17,10 @@ import org.apache.zookeeper.ZooKeeper;
  * Load HOST:PORT,... SESSIONS DEPTH: sends requests with ZooKeeper's asynchronous client, DEPTH in flight for each session.
  *
  * <p>Each input line, "set|create|get REQUESTS SECONDS", starts a run that ends at the first of the two limits. The answer is a line
- * "REQUESTS SECONDS". One process serves all runs, so that the client stays compiled. A failed request ends the process.
+ * "REQUESTS SECONDS". One process serves all runs, so that the client stays compiled. A failed request or a wrong value ends the process.
  */
 public class Load {
-    private static final byte[] VALUE = new byte[100];
+    private static final int VALUE_BYTES = 100;
     private static final int SESSION_TIMEOUT_MS = 30_000;
 
     /** A session, and the node that it sets and gets. */
@@ -51,7 +54,11 @@ public class Load {
                 sessions.forEach(run::sendNext);
             }
             run.inFlight.await();
-            System.out.println(run.answered.sum() + " " + (System.nanoTime() - start) / 1e9);
+            var seconds = (System.nanoTime() - start) / 1e9;
+            for (var session : sessions) {
+                check(session.path(), session.client().getData(session.path(), false, null));
+            }
+            System.out.println(run.answered.sum() + " " + seconds);
         }
         for (var session : sessions) {
             session.client().close();
@@ -63,7 +70,9 @@ public class Load {
         var sessions = new ArrayList<Session>();
         for (var i = 0; i < count; i++) {
             var client = new ZooKeeper(servers[i % servers.length], SESSION_TIMEOUT_MS, event -> {});
-            sessions.add(new Session(client, client.create("/load", VALUE, Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT_SEQUENTIAL)));
+            var path = client.create("/load", new byte[0], Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT_SEQUENTIAL);
+            client.setData(path, valueOf(path, System.nanoTime()), -1);
+            sessions.add(new Session(client, path));
         }
         return sessions;
     }
@@ -75,11 +84,31 @@ public class Load {
         }
         var client = session.client();
         switch (operation) {
-            case "set" -> client.setData(session.path(), VALUE, -1, (code, path, context, stat) -> onAnswer(session, code), null);
-            case "get" -> client.getData(session.path(), false, (code, path, context, data, stat) -> onAnswer(session, code), null);
-            case "create" -> client.create(parent + "/n", VALUE, Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT_SEQUENTIAL,
+            case "set" -> client.setData(session.path(), valueOf(session.path(), System.nanoTime()), -1,
+                (code, path, context, stat) -> onAnswer(session, code), null);
+            case "get" -> client.getData(session.path(), false, (code, path, context, data, stat) -> {
+                if (code == 0) {
+                    check(path, data);
+                }
+                onAnswer(session, code);
+            }, null);
+            case "create" -> client.create(parent + "/n", valueOf(parent, System.nanoTime()), Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT_SEQUENTIAL,
                 (code, path, context, name) -> onAnswer(session, code), null);
             default -> throw new IllegalArgumentException("The operation must be set, create or get, not " + operation);
+        }
+    }
+
+    /** The number of the write, and bytes that follow from it and from the path. */
+    private static byte[] valueOf(String path, long write) {
+        var value = new byte[VALUE_BYTES];
+        new SplittableRandom(31 * write + path.hashCode()).nextBytes(value);
+        return ByteBuffer.wrap(value).putLong(write).array();
+    }
+
+    private static void check(String path, byte[] value) {
+        if (value.length != VALUE_BYTES || !Arrays.equals(value, valueOf(path, ByteBuffer.wrap(value).getLong()))) {
+            System.err.println("The value of " + path + " is wrong");
+            System.exit(1);
         }
     }
 

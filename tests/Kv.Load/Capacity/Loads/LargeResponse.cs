@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using Grpc.Core;
 using Mvccpb;
 
@@ -7,8 +6,7 @@ namespace Kv.Load.Capacity.Loads;
 /// <summary>Stores values of 10 kB, and gets them all in one response. The amount is in MB, and is the same in each run of one instance.</summary>
 internal abstract class LargeResponse(LoadClient client, string name) : MemoryLoad(client)
 {
-    private const int ValuesPerMegabyte = 100;
-    private readonly ByteString _value = RandomValue(1_000_000 / ValuesPerMegabyte);
+    private const int ValuesPerMegabyte = 100, ValueBytes = 1_000_000 / ValuesPerMegabyte;
     private int _deletions;
 
     /// <summary>The number of keys that certainly exist below <see cref="Prefix"/>.</summary>
@@ -20,7 +18,7 @@ internal abstract class LargeResponse(LoadClient client, string name) : MemoryLo
     public override async Task PrepareAsync(int amount)
     {
         var count = amount * ValuesPerMegabyte;
-        await Client.FillAsync(_stored, count, Prefix.Key, _value, batch: 10);
+        await Client.FillAsync(_stored, count, Prefix.Key, ValueBytes, batch: 10);
         _stored = count;
     }
 
@@ -30,10 +28,14 @@ internal abstract class LargeResponse(LoadClient client, string name) : MemoryLo
         var (prefix, count) = (Prefix, _stored);
         var found = await FetchAsync(prefix);
         Require(found.Count == count, $"{found.Count} of {count} values");
-        Require(found.Index().All(each => each.Item.Key == prefix.Key(each.Index) && each.Item.Value == _value), "a key or value differs");
+        Require(found.Index().All(each => each.Item.Key == prefix.Key(each.Index) && IsIntact(each.Item)), "a key or value differs");
     }
 
-    public override async Task CheckStoredAsync(LoadClient reader) => Require(await reader.CountAsync(Prefix) >= _stored, "values are missing");
+    public override async Task CheckStoredAsync(LoadClient reader)
+    {
+        Require(await reader.CountAsync(Prefix) >= _stored, "values are missing");
+        await reader.CheckValuesAsync(Prefix, ValueBytes);
+    }
 
     protected abstract Task<IReadOnlyList<KeyValue>> FetchAsync(KeyPrefix prefix);
 

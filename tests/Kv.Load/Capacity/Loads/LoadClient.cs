@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Load.Servers;
+using Kv.Testing;
 
 namespace Kv.Load.Capacity.Loads;
 
@@ -49,7 +50,7 @@ internal sealed class LoadClient : IDisposable
     /// <summary>Reads a key that does not exist.</summary>
     public async Task PingAsync() => await Store.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("ping") }, Options);
 
-    public async Task PutAsync(ByteString key, ByteString value) => await Store.PutAsync(new PutRequest { Key = key, Value = value }, Options);
+    public async Task PutAsync(ByteString key, int valueBytes) => await Store.PutAsync(PutOf(key, valueBytes, write: 0), Options);
 
     public async Task<long> CountAsync(KeyPrefix prefix)
     {
@@ -57,18 +58,44 @@ internal sealed class LoadClient : IDisposable
         return response.Count;
     }
 
+    /// <summary>Reads all keys of a prefix, in pages that are small beside a full store, and checks their values.</summary>
+    /// <exception cref="InvalidDataException">A value is wrong.</exception>
+    public async Task CheckValuesAsync(KeyPrefix prefix, int valueBytes)
+    {
+        const int PageBytes = 1_000_000;
+        var request = new RangeRequest { Key = prefix.Start, RangeEnd = prefix.End, Limit = Math.Max(1, PageBytes / valueBytes) };
+        while (true)
+        {
+            var page = await Store.RangeAsync(request, Options);
+            foreach (var entry in page.Kvs)
+            {
+                TestValues.Check(entry.Key.Span, entry.Value.Span);
+            }
+
+            if (!page.More)
+            {
+                return;
+            }
+
+            request.Key = ByteString.CopyFrom([.. page.Kvs[^1].Key.Span, 0]);
+        }
+    }
+
     /// <summary>Puts a value under the key of each number from <paramref name="from"/> up to, but without, <paramref name="to"/>.</summary>
     /// <param name="batch">Puts in one transaction.</param>
-    public Task FillAsync(int from, int to, Func<int, ByteString> key, ByteString value, int batch) =>
+    public Task FillAsync(int from, int to, Func<int, ByteString> key, int valueBytes, int batch) =>
         Concurrently.ForAsync(0, (to - from + batch - 1) / batch, atOnce: 8, async index =>
         {
             var first = from + (index * batch);
             var puts = Enumerable.Range(first, Math.Min(batch, to - first))
-                .Select(number => new RequestOp { RequestPut = new PutRequest { Key = key(number), Value = value } });
+                .Select(number => new RequestOp { RequestPut = PutOf(key(number), valueBytes, number) });
             await Store.TxnAsync(new TxnRequest { Success = { puts } }, Options);
         });
 
     public void Dispose() => _channel.Dispose();
+
+    private static PutRequest PutOf(ByteString key, int valueBytes, long write) =>
+        new() { Key = key, Value = UnsafeByteOperations.UnsafeWrap(TestValues.Create(key.Span, valueBytes, write)) };
 
     private async ValueTask<Stream> ConnectAsync(Target server, CancellationToken cancellation)
     {

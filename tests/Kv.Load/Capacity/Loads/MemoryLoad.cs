@@ -1,5 +1,5 @@
-using System.Security.Cryptography;
-using Google.Protobuf;
+using Kv.Testing;
+using Mvccpb;
 
 namespace Kv.Load.Capacity.Loads;
 
@@ -24,7 +24,7 @@ internal abstract class MemoryLoad(LoadClient client) : IDisposable
     /// <summary>Closes the connections. It may be called twice.</summary>
     public virtual void Dispose() => client.Dispose();
 
-    protected static ByteString RandomValue(int bytes) => ByteString.CopyFrom(RandomNumberGenerator.GetBytes(bytes));
+    protected static bool IsIntact(KeyValue entry) => TestValues.Matches(entry.Key.Span, entry.Value.Span);
 
     /// <summary>Returns a few evenly spread numbers below a count, with the first and the last.</summary>
     protected static IEnumerable<int> Sample(int count) =>

@@ -39,9 +39,9 @@ internal sealed class WatchLoad(LoadClient client, string prefix, int watchersPe
         foreach (var number in Sample(_count))
         {
             var key = _prefix.Key(number);
-            await Client.PutAsync(key, key);
+            await Client.PutAsync(key, valueBytes: 32);
             var response = await _streams[number / watchersPerStream].NextAsync();
-            Require(response.Events is [var change] && change.Kv.Value == key, "a watcher got another event than its own");
+            Require(response.Events is [var change] && change.Kv.Key == key && IsIntact(change.Kv), "a watcher got another event than its own");
         }
 
         if (_streams.Find(static stream => stream.Reading.IsCompleted) is { } ended)
