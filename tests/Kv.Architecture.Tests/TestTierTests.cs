@@ -16,7 +16,6 @@ public sealed partial class TestTierTests
     {
         ["tests/Kv.Chaos/Program.cs"] = "the command line draws a seed if it gets none, and prints it",
         ["tests/Kv.Extensions.Examples.Tests/ReleaseFolder.cs"] = "a package version that NuGet's cache does not have",
-        ["tests/Kv.Interop/ContinuousBackups/BucketFaultTests.cs"] = "values that cannot be compressed",
         ["tests/Kv.Testing/Certificates.cs"] = "serial numbers of certificates",
     };
 

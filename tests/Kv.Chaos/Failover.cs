@@ -4,6 +4,7 @@ using System.Globalization;
 using Grpc.Core;
 using Kv.Chaos.Clients;
 using Kv.Chaos.Servers;
+using Kv.Testing;
 using Kv.Testing.History;
 using Kv.Testing.Processes;
 
@@ -12,6 +13,7 @@ namespace Kv.Chaos;
 /// <summary>Measures how soon writes succeed again after the leader was killed.</summary>
 internal static class Failover
 {
+    private const string Key = "failover";
     private static readonly TimeSpan s_between = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(30);
 
@@ -32,6 +34,7 @@ internal static class Failover
             var killed = clock.Elapsed;                            // the process is gone for certain from here on
             var resumed = await writers.FirstAcknowledgedAsync(clock, s_patience);
             times.Add(resumed - killed);
+            await writers.CheckStoredAsync();
             log(string.Create(CultureInfo.InvariantCulture, $"kill {kill} of {kills}: {leader.Name}, writes again after {times[^1].TotalMilliseconds:F0} ms"));
             leader.EnsureStarted();
         }
@@ -51,6 +54,8 @@ internal static class Failover
                 + $"p99 is {At(0.99) / ChaosCluster.ElectionTimeout.TotalMilliseconds:F2} election timeouts");
     }
 
+    private static KvRequest.Put NextPut() => new(Key, TestValues.CreateText(Key, 24, write: Stopwatch.GetTimestamp()));
+
     /// <summary>Sends a write to each surviving member every few milliseconds, without waiting for answers.</summary>
     private sealed class Writers(KvServer[] members) : IAsyncDisposable
     {
@@ -64,7 +69,17 @@ internal static class Failover
         {
             foreach (var client in _clients)
             {
-                await client.Kv.PutAsync(KvWire.ToMessage(new KvRequest.Put("failover", "before")), new CallOptions(deadline: DateTime.UtcNow + s_patience));
+                await client.Kv.PutAsync(KvWire.ToMessage(NextPut()), new CallOptions(deadline: DateTime.UtcNow + s_patience));
+            }
+        }
+
+        /// <exception cref="InvalidDataException">A member has a value that nobody wrote.</exception>
+        public async Task CheckStoredAsync()
+        {
+            foreach (var client in _clients)
+            {
+                var read = await client.Kv.RangeAsync(KvWire.ToMessage(new KvRequest.Range(Key)), new CallOptions(deadline: DateTime.UtcNow + s_patience));
+                TestValues.CheckText(Key, read.Kvs[0].Value.ToStringUtf8());
             }
         }
 
@@ -96,7 +111,7 @@ internal static class Failover
             try
             {
                 await client.Kv.PutAsync(
-                    KvWire.ToMessage(new KvRequest.Put("failover", "after")),
+                    KvWire.ToMessage(NextPut()),
                     new CallOptions(deadline: DateTime.UtcNow + s_patience, cancellationToken: _stop.Token));
                 _first.TrySetResult(clock.Elapsed);
             }

@@ -21,7 +21,6 @@ public sealed class LargeResponseTests : IAsyncDisposable
     private const int Keys = 200, ValueBytes = 100_000;
 
     private static readonly ByteString _from = B("consul/kv/jobs/"), _to = B("consul/kv/jobs0");
-    private static readonly string _value = string.Concat(Enumerable.Range(0, ValueBytes / 5).Select(static i => $"{i:00000}"));
     private static readonly RangeRequest _list = new() { Key = _from, RangeEnd = _to };
     private static readonly DeleteRangeRequest _delete = new() { Key = _from, RangeEnd = _to };
     private static readonly TxnRequest _take = new() { Success = { new RequestOp { RequestRange = _list }, new RequestOp { RequestDeleteRange = _delete } } };
@@ -117,9 +116,9 @@ public sealed class LargeResponseTests : IAsyncDisposable
         await StartAsync(keys: 0);
         var root = $"http://{_node.Endpoint}/v2/keys";
         string[] paths = [.. Enumerable.Range(0, Keys).Select(static i => $"/{(i < Keys / 2 ? "a" : "a-b")}/{i:000}")];
-        foreach (var path in paths.Append("/a/_hidden/child"))
+        foreach (var (number, path) in paths.Append("/a/_hidden/child").Index())
         {
-            using var form = new FormUrlEncodedContent([new("value", _value)]);
+            using var form = new FormUrlEncodedContent([new("value", ValueOf(number))]);
             using var put = await _http.PutAsync(new Uri($"{root}{path}?noValueOnSuccess=true"), form);
             put.EnsureSuccessStatusCode();
         }
@@ -133,7 +132,10 @@ public sealed class LargeResponseTests : IAsyncDisposable
     private static WatchRequest WatchFrom(TxnResponse taken) =>
         new() { CreateRequest = new WatchCreateRequest { Key = _from, RangeEnd = _to, PrevKv = true, StartRevision = taken.Header.Revision } };
 
-    private static void AssertValues(IEnumerable<ByteString> values) => Assert.Equal(Keys, values.Count(static value => value.ToStringUtf8() == _value));
+    private static string ValueOf(int number) => TestValues.CreateText($"{number}", ValueBytes);
+
+    private static void AssertValues(IEnumerable<ByteString> values) =>
+        Assert.Equal(Enumerable.Range(0, Keys).Select(ValueOf), values.Select(static value => value.ToStringUtf8()), StringComparer.Ordinal);
 
     private static void AssertEvents(WatchResponse response) => AssertValues(response.Events.Select(static change => change.PrevKv.Value));
 
@@ -156,7 +158,7 @@ public sealed class LargeResponseTests : IAsyncDisposable
         await _node.InitializeAsync();
         for (var i = 0; i < keys; i++)
         {
-            await _node.Kv.PutAsync(new PutRequest { Key = B($"consul/kv/jobs/{i}"), Value = B(_value) });
+            await _node.Kv.PutAsync(new PutRequest { Key = B($"consul/kv/jobs/{i:000}"), Value = B(ValueOf(i)) });
         }
 
         await ReleasedAsync();

@@ -206,7 +206,7 @@ public sealed partial class KubernetesTests : IDisposable
             var map = new JsonObject
             {
                 ["metadata"] = new JsonObject { ["name"] = MapName(i), ["labels"] = new JsonObject { ["many"] = "" } },
-                ["data"] = new JsonObject { ["text"] = new string('x', 1000) },
+                ["data"] = new JsonObject { ["text"] = TestValues.CreateText(MapName(i), 1000) },
             };
             int status;
             while ((status = (await kube.SendAsync(HttpMethod.Post, Maps, map)).Status) is not (201 or 409))
@@ -229,7 +229,19 @@ public sealed partial class KubernetesTests : IDisposable
         return NamesOf(answer);
     }
 
-    private static IReadOnlyList<string> NamesOf(JsonNode list) => [.. list["items"]!.AsArray().Select(static item => (string)item!["metadata"]!["name"]!)];
+    private static IReadOnlyList<string> NamesOf(JsonNode list) => [.. list["items"]!.AsArray().Select(static item => CheckedNameOf(item!))];
+
+    /// <summary>Returns an object's name, and checks its text if <see cref="CreateMapsAsync"/> has created it.</summary>
+    private static string CheckedNameOf(JsonNode item)
+    {
+        var name = (string)item["metadata"]!["name"]!;
+        if (item["metadata"]!["labels"]?["many"] is not null)
+        {
+            TestValues.CheckText(name, (string)item["data"]!["text"]!);
+        }
+
+        return name;
+    }
 
     private static string MapName(int i) => $"m{i:0000}";
 
@@ -310,7 +322,7 @@ public sealed partial class KubernetesTests : IDisposable
                     await _events.ReadLineAsync() ?? throw new InvalidOperationException($"the watch has ended after {string.Join(", ", names)}"))!;
                 if ((string?)told["type"] == "ADDED")
                 {
-                    names.Add((string)told["object"]!["metadata"]!["name"]!);
+                    names.Add(CheckedNameOf(told["object"]!));
                 }
             }
 

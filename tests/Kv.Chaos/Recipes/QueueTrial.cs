@@ -108,6 +108,11 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
             Report($"{twice.Key} was taken {twice.Count()} times");
         }
 
+        foreach (var unknown in _taken.Where(one => !_added.ContainsKey(one.Item)))
+        {
+            Report($"{unknown.Item} was taken and never added");
+        }
+
         var taken = _taken.Where(one => _added.ContainsKey(one.Item)).DistinctBy(static one => one.Item).ToDictionary(static one => one.Item);
         var missing = _added.Values.Where(one => one.IsCertain && !taken.ContainsKey(one.Item)).Select(static one => one.Item).ToList();
         if (missing.Count > _perhapsTaken)

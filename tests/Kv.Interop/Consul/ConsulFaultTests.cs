@@ -67,7 +67,7 @@ public sealed class ConsulFaultTests
         using var http = new HttpClient { BaseAddress = api.Address };
         for (var i = 0; i < 40; i++)                           // more than the socket buffers hold
         {
-            (await http.PutAsync($"/v1/kv/large/{i}", new ByteArrayContent(new byte[400_000]))).EnsureSuccessStatusCode();
+            (await http.PutAsync($"/v1/kv/large/{i}", new ByteArrayContent(TestValues.Create($"large/{i}", 400_000)))).EnsureSuccessStatusCode();
         }
 
         (await http.PutAsync("/v1/kv/small", new StringContent("1"))).EnsureSuccessStatusCode();
@@ -81,6 +81,7 @@ public sealed class ConsulFaultTests
         }
 
         await Eventually.HoldsAsync(async () => await StatusAsync("large/1") == HttpStatusCode.OK);       // the member has seen that the client is gone
+        TestValues.Check("large/1", await http.GetByteArrayAsync("/v1/kv/large/1?raw"));
 
         async Task<HttpStatusCode> StatusAsync(string key)
         {

@@ -48,6 +48,11 @@ public sealed partial class BucketFaultTests
         Assert.DoesNotContain("gap:", (await cluster.BackupsAsync("--verify")).Succeeded(), StringComparison.Ordinal);
         await cluster.LaunchAsync($"--restore-from={S3Cluster.Location}");
         Assert.True(before == await cluster.CtlAsync("get", "--prefix", ""), "the restored keys differ");
+        foreach (var folder in (string[])["down", "hanging", "refused"])
+        {
+            var listed = await cluster.CtlAsync("get", "--prefix", $"{folder}/");
+            Assert.All(listed.Trim().Split('\n').Chunk(2), static entry => TestValues.CheckText(entry[0], entry[1]));
+        }
 
         var uploads = (await Command.RunAsync("curl", [
             "-fsS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", $"{S3Server.AccessKey}:{S3Server.SecretKey}",
@@ -106,7 +111,7 @@ public sealed partial class BucketFaultTests
     {
         for (var i = 0; i < count; i++)
         {
-            (await cluster.TryCtlAsync(["put", $"{folder}/{i}"], Convert.ToBase64String(RandomNumberGenerator.GetBytes(750_000)))).Succeeded();
+            (await cluster.TryCtlAsync(["put", $"{folder}/{i}"], TestValues.CreateText($"{folder}/{i}", 1_000_000))).Succeeded();
         }
     }
 }

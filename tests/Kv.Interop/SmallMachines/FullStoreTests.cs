@@ -62,6 +62,6 @@ public sealed class FullStoreTests
         Assert.Equal($"{keys}", await CtlAsync(server, "del", "--prefix", StoreClient.Prefix));
 
         Assert.True(await watch.ResponseStream.MoveNext());
-        Assert.Equal(keys, watch.ResponseStream.Current.Events.Count(static deleted => deleted.PrevKv is not null));
+        Assert.Equal(keys, StoreClient.CountIntact(watch.ResponseStream.Current.Events.Select(static deleted => deleted.PrevKv)));
     }
 }

@@ -1,11 +1,13 @@
+using System.Diagnostics;
 using System.Net.Http.Json;
+using System.Text;
 using Etcdserverpb;
-using Google.Protobuf;
 using Grpc.Core;
 using Kv.Interop.Tenants;
 using Kv.Interop.ZooKeeper;
 using Kv.Testing;
 using Kv.Testing.Scheduling;
+using Mvccpb;
 using Xunit;
 
 namespace Kv.Interop.SmallMachines;
@@ -69,6 +71,8 @@ public sealed class LargeRequestTests : IDisposable
             Assert.Contains("created", await lines.ReadLineAsync(), StringComparison.Ordinal);
             var events = await lines.ReadLineAsync();
             Assert.True(events?.Length > Megabyte, events);
+            var read = await JsonValues.CheckAsync(new MemoryStream(Encoding.UTF8.GetBytes(events)), lines: 1);
+            Assert.Equal(1, read.Values);
         }
     }
 
@@ -87,6 +91,9 @@ public sealed class LargeRequestTests : IDisposable
         }
 
         await member.KillAndRestartAsync();
+        await AssertVersionsIntactAsync(member);
+        using var later = await TreeSession.OpenAsync(member.ZooKeeperPort);
+        await later.AssertIntactAsync("/large");
         Assert.True(await TryPutAsync(member));
     }
 
@@ -129,7 +136,7 @@ public sealed class LargeRequestTests : IDisposable
         using var writer = new StoreClient(member.Server);
         await Parallel.ForAsync(0, Writes, new ParallelOptions { MaxDegreeOfParallelism = 6 }, async (number, cancel) =>
         {
-            var put = new PutRequest { Key = StoreClient.Key(number), Value = UnsafeByteOperations.UnsafeWrap(new byte[Megabyte]) };
+            var put = StoreClient.PutOf(StoreClient.Key(number), Megabyte);
             await writer.Keys.PutAsync(put, cancellationToken: cancel);
         });
 
@@ -137,8 +144,34 @@ public sealed class LargeRequestTests : IDisposable
         member.Server.UseFlags();
         await member.KillAndRestartAsync();
         using var reader = new StoreClient(member.Server);
-        var counted = await reader.CountAsync();
-        Assert.Equal(Writes, counted.Count);
+        Assert.Equal(Writes, await reader.CountIntactAsync(pageKeys: 1));
+    }
+
+    /// <summary>Reads every version of <see cref="TryPutAsync"/> that the member still has, newest first.</summary>
+    private static async Task AssertVersionsIntactAsync(SmallMember member)
+    {
+        using var client = new StoreClient(member.Server);
+        var newest = await client.Keys.RangeAsync(new RangeRequest { Key = StoreClient.First });
+        var version = Assert.Single(newest.Kvs);
+        while (version is not null)
+        {
+            TestValues.Check(version.Key.Span, version.Value.Span);
+            version = await FindPreviousAsync(client, version);
+        }
+    }
+
+    /// <summary>Returns null if there is none, or the member has compacted it.</summary>
+    private static async Task<KeyValue?> FindPreviousAsync(StoreClient client, KeyValue version)
+    {
+        try
+        {
+            var read = await client.Keys.RangeAsync(new RangeRequest { Key = version.Key, Revision = version.ModRevision - 1 });
+            return read.Kvs.SingleOrDefault();
+        }
+        catch (RpcException compacted) when (compacted.StatusCode == StatusCode.OutOfRange)
+        {
+            return null;
+        }
     }
 
     private async Task AssertStreamedAsync(HttpMethod method, string url, object? body)
@@ -148,19 +181,12 @@ public sealed class LargeRequestTests : IDisposable
         await AssertHasListAsync(response, lines: 1);
     }
 
-    /// <summary>Reads a number of lines, or to the end, without keeping them.</summary>
     private static async Task AssertHasListAsync(HttpResponseMessage response, int lines)
     {
         var body = await response.EnsureSuccessStatusCode().Content.ReadAsStreamAsync();
-        var buffer = new byte[64 * 1024];
-        var bytes = 0L;
-        while (lines > 0 && await body.ReadAsync(buffer) is > 0 and var read)
-        {
-            bytes += read;
-            lines -= buffer.AsSpan(0, read).Count((byte)'\n');
-        }
-
-        Assert.InRange(bytes, ListBytes, ListBytes + (10 * Megabyte));
+        var read = await JsonValues.CheckAsync(body, lines);
+        Assert.Equal(25_000, read.Values);
+        Assert.InRange(read.Bytes, ListBytes, ListBytes + (10 * Megabyte));
     }
 
     private static async Task<bool> TryPutAsync(SmallMember member)
@@ -168,7 +194,7 @@ public sealed class LargeRequestTests : IDisposable
         using var client = new StoreClient(member.Server);
         try
         {
-            await client.Keys.PutAsync(new PutRequest { Key = StoreClient.First, Value = UnsafeByteOperations.UnsafeWrap(new byte[Megabyte]) });
+            await client.Keys.PutAsync(StoreClient.PutOf(StoreClient.First, Megabyte, write: Stopwatch.GetTimestamp()));
             return true;
         }
         catch (RpcException refused) when (IsRefusal(refused.Status))
@@ -187,7 +213,7 @@ public sealed class LargeRequestTests : IDisposable
         using var connection = await WireConnection.OpenAsync(member.ZooKeeperPort);
         await connection.SendAsync(Wire.Frame(0, 0L, 40_000, 0L, new byte[16]));
         await connection.ReceiveAsync();
-        await connection.SendAsync(TreeSession.SetData("/large", Megabyte).Frame(xid: 1));
+        await connection.SendAsync(TreeSession.SetData("/large", Megabyte, write: Stopwatch.GetTimestamp()).Frame(xid: 1));
         if (await connection.ReceiveAsync() is not { } reply)
         {
             return false;

@@ -52,6 +52,7 @@ public sealed class LeakingClientTests : IDisposable
 
         await other.PutAsync(SmallMember.NearlyAllKeys, valueBytes: 200, perTxn: 100);
         await AssertOthersServedAsync(member);
+        await AssertIntactAsync(member, SmallMember.NearlyAllKeys);
     }
 
     [InteropFact("memory-limit")]
@@ -85,7 +86,7 @@ public sealed class LeakingClientTests : IDisposable
         await AssertOthersServedAsync(member);
         Dispose();
         await Eventually.HoldsAsync(() => TryOpenAsync(member.Server.Port, Http2Frames.Preface));
-        await member.KillAndRestartAsync();
+        await AssertIntactAsync(member, SmallMember.NearlyAllKeys - 10_000);
         await AssertOthersServedAsync(member);
     }
 
@@ -115,6 +116,9 @@ public sealed class LeakingClientTests : IDisposable
         using var leaker = new StoreClient(member.Server, Leaker);
         await AssertRefusedAsync("too many unread responses", LeakSnapshotsAsync(leaker), StatusCode.Unavailable);
         await AssertOthersServedAsync(member);
+        await AssertIntactAsync(member, 50_000 + 1);
+        using var later = await TreeSession.OpenAsync(member.ZooKeeperPort);
+        await later.AssertIntactAsync("/large");
     }
 
     /// <summary>Each response is just below a connection's share, so only the total can stop them.</summary>
@@ -128,7 +132,8 @@ public sealed class LeakingClientTests : IDisposable
         var gets = await PrepareGetsAsync(member, valueBytes: 180_000);
 
         // The member refuses or disconnects. A connection reaches its last request only if the reads before it were refused.
-        byte[] requests = [.. gets, .. "PUT /v1/kv/refused HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n"u8];
+        var mark = TestValues.Create($"{StoreClient.Prefix}refused", 1);
+        byte[] requests = [.. gets, .. "PUT /v1/kv/refused HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n"u8, .. mark];
         await Task.WhenAll(Enumerable.Range(0, 620).Select(_ => TryOpenAsync(member.ConsulPort, requests)));
         await Eventually.HoldsAsync(async () =>
         {
@@ -137,13 +142,14 @@ public sealed class LeakingClientTests : IDisposable
             return refused.Count > 0 || member.Server.Log.Contains("disconnecting a client", StringComparison.Ordinal);
         });
         await AssertOthersServedAsync(member);
+        await AssertIntactAsync(member, SmallMember.NearlyAllKeys + 1);
     }
 
     /// <summary>Stores a value through Consul's API, and returns pipelined requests for more copies of it than a socket buffers.</summary>
     private static async Task<byte[]> PrepareGetsAsync(SmallMember member, int valueBytes)
     {
         using var http = new HttpClient();
-        using var value = new ByteArrayContent(new byte[valueBytes]);
+        using var value = new ByteArrayContent(TestValues.Create($"{StoreClient.Prefix}large", valueBytes));
         using var stored = await http.PutAsync(new Uri($"http://127.0.0.1:{member.ConsulPort}/v1/kv/large"), value);
         stored.EnsureSuccessStatusCode();
         return [.. Enumerable.Repeat(Get("/v1/kv/large"), 30).SelectMany(static get => get)];
@@ -169,6 +175,15 @@ public sealed class LeakingClientTests : IDisposable
         using var body = new StringContent("""{"TTL": "60s"}""");
         using var created = await http.PutAsync(new Uri($"http://127.0.0.1:{member.ConsulPort}/v1/session/create"), body);
         created.EnsureSuccessStatusCode();
+    }
+
+    /// <summary>Checks all stored values, after a restart that frees the memory of the leaks.</summary>
+    private async Task AssertIntactAsync(SmallMember member, int leastKeys)
+    {
+        Dispose();
+        await member.KillAndRestartAsync();
+        using var reader = new StoreClient(member.Server);
+        Assert.InRange(await reader.CountIntactAsync(), leastKeys, leastKeys + 1);
     }
 
     private static async Task AssertGetsWatchersAsync(StoreClient client)

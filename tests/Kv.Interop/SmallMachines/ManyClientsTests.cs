@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Net.Security;
 using System.Text.Json;
-using Etcdserverpb;
-using Google.Protobuf;
 using Kv.Interop.Tenants;
 using Kv.Interop.ZooKeeper;
 using Kv.Testing;
@@ -27,39 +25,36 @@ public sealed class ManyClientsTests : IDisposable
         await using var member = new SmallMember();
         await member.Server.LaunchAsync();
         using var client = new StoreClient(member.Server);
-        var value = ByteString.CopyFrom(new byte[700_000]);
 
         foreach (var numbers in Enumerable.Range(0, 3 * Burst).Chunk(Burst))
         {
-            await Task.WhenAll(numbers.Select(number => client.Keys.PutAsync(new PutRequest { Key = StoreClient.Key(number), Value = value }).ResponseAsync));
+            await Task.WhenAll(numbers.Select(number => client.Keys.PutAsync(StoreClient.PutOf(StoreClient.Key(number), 700_000)).ResponseAsync));
         }
 
-        var stored = await client.CountAsync();
-        Assert.Equal(3 * Burst, stored.Count);
+        Assert.Equal(3 * Burst, await client.CountIntactAsync(pageKeys: 10));
     }
 
     [InteropFact("memory-limit")]
     public async Task Large_values_of_many_Json_and_Consul_clients_are_stored()
     {
-        const int Clients = 100;
+        const int Clients = 100, ValueBytes = 500_000;
         await using var member = new SmallMember();
         await member.Server.LaunchAsync();
         using var http = new HttpClient();
-        var value = new byte[500_000];
 
         await Task.WhenAll(Enumerable.Range(0, Clients).Select(async number =>
         {
-            using var json = new StringContent(JsonSerializer.Serialize(new { key = StoreClient.Key(number).ToBase64(), value }));
+            var key = StoreClient.Key(number);
+            using var json = new StringContent(JsonSerializer.Serialize(new { key = key.ToBase64(), value = TestValues.Create(key.Span, ValueBytes) }));
             using var put = await http.PostAsync(new Uri($"{member.Server.Url}/v3/kv/put"), json);
             put.EnsureSuccessStatusCode();
-            using var plain = new ByteArrayContent(value);
+            using var plain = new ByteArrayContent(TestValues.Create($"{StoreClient.Prefix}{number}", ValueBytes));
             using var set = await http.PutAsync(new Uri($"http://127.0.0.1:{member.ConsulPort}/v1/kv/{number}"), plain);
             set.EnsureSuccessStatusCode();
         }));
 
         using var client = new StoreClient(member.Server);
-        var stored = await client.CountAsync();
-        Assert.Equal(2 * Clients, stored.Count);
+        Assert.Equal(2 * Clients, await client.CountIntactAsync(pageKeys: 10));
     }
 
     [InteropFact("memory-limit")]
@@ -92,6 +87,14 @@ public sealed class ManyClientsTests : IDisposable
         using var call = await client.WatchAsync();
 
         Assert.Equal("", await StoreClient.AddWatchersAsync(call, count: 100_000));
+
+        var put = StoreClient.PutOf(StoreClient.Key(99_999), valueBytes: 100);
+        await client.Keys.PutAsync(put);
+        for (var watcher = 0; watcher < 2; watcher++)          // that of all keys, and that of this key
+        {
+            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None));
+            Assert.Equal(put.Value, Assert.Single(call.ResponseStream.Current.Events).Kv.Value);
+        }
     }
 
     [InteropFact("memory-limit")]
@@ -131,6 +134,7 @@ public sealed class ManyClientsTests : IDisposable
         await Eventually.HoldsAsync(() => SendQueues(member.Server.Port).Count(static bytes => bytes > 0) >= Connections);
         await client.AssertServedAsync();
         Assert.InRange(SendQueues(member.Server.Port).Max(), 1, 256 * 1024);
+        Assert.Equal(30, await client.CountIntactAsync());
     }
 
     private static IEnumerable<int> SendQueues(int port) =>

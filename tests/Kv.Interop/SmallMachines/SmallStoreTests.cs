@@ -5,6 +5,7 @@ using Kv.Interop.ZooKeeper;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
+using Mvccpb;
 using Xunit;
 using static Kv.Interop.SmallMachines.FullStoreTests;
 
@@ -15,6 +16,8 @@ namespace Kv.Interop.SmallMachines;
 [SystemTier(Suite.Operations)]
 public sealed class SmallStoreTests
 {
+    private const int Children = 19_000;
+
     [InteropFact("memory-limit", "etcdctl")]
     public async Task A_store_of_150_MB_takes_updates_and_compactions_and_restarts()
     {
@@ -30,6 +33,7 @@ public sealed class SmallStoreTests
             for (var events = 0; events < Keys; events += watch.ResponseStream.Current.Events.Count)
             {
                 Assert.True(await watch.ResponseStream.MoveNext().WaitAsync(Eventually.Limit));
+                AssertWritten(watch.ResponseStream.Current.Events.Select(static change => change.Kv));
             }
 
             await writing;
@@ -40,12 +44,14 @@ public sealed class SmallStoreTests
         var inOnePiece = new TxnRequest { Success = { new RequestOp { RequestRange = all } } };
         var read = await client.Keys.TxnAsync(inOnePiece);
         Assert.Equal(Keys, read.Responses[0].ResponseRange.Kvs.Count(static kv => kv.Value.Length == ValueBytes));
+        AssertWritten(read.Responses[0].ResponseRange.Kvs);
         await CtlAsync(member.Server, "snapshot", "save", Path.Combine(member.Server.Scratch, "saved.db"));
         await member.KillAndRestartAsync();
 
         using var later = new StoreClient(member.Server);
         var listed = await later.Keys.RangeAsync(all);
         Assert.Equal(Keys, listed.Kvs.Count(kv => kv.Version == rounds && kv.Value.Length == ValueBytes));
+        AssertWritten(listed.Kvs);
     }
 
     [InteropFact("memory-limit", "etcdctl")]
@@ -64,6 +70,7 @@ public sealed class SmallStoreTests
         using var later = new StoreClient(member.Server);
         var old = await later.Keys.RangeAsync(new RangeRequest { Key = StoreClient.First, RangeEnd = StoreClient.End, Revision = earlier });
         Assert.Equal(2000, old.Kvs.Count(static kv => kv is { Version: 750, Value.Length: 20 }));
+        AssertWritten(old.Kvs);
         await later.CompactAsync();
         await CtlAsync(member.Server, "defrag");
         await Eventually.HoldsAsync(async () => await CtlAsync(member.Server, "alarm", "list") == "");
@@ -110,8 +117,7 @@ public sealed class SmallStoreTests
         await small.LaunchAsync();
         await small.LogHasAsync("applied snapshot");
         using var reader = new StoreClient(small);
-        var counted = await reader.CountAsync();
-        Assert.Equal(keys, counted.Count);
+        Assert.Equal(keys, await reader.CountIntactAsync());
         SmallMember.AssertSurvived(small);
     }
 
@@ -136,6 +142,7 @@ public sealed class SmallStoreTests
         await small.LaunchAsync();
         using var reader = new StoreClient(small);
         await reader.AssertServedAsync();
+        Assert.Equal(Keys, await reader.CountIntactAsync());
         Assert.DoesNotContain("applied snapshot", small.Log, StringComparison.Ordinal);
         Assert.DoesNotContain(Full, small.Log, StringComparison.Ordinal);
         Assert.DoesNotContain("too little memory", small.Log, StringComparison.Ordinal);
@@ -160,6 +167,7 @@ public sealed class SmallStoreTests
         var ended = await Assert.ThrowsAsync<RpcException>(() => first.ResponseStream.ReadAllAsync().CountAsync().AsTask());
         Assert.Contains("needs the memory of this snapshot", ended.Status.Detail, StringComparison.Ordinal);
         await CtlAsync(member.Server, "snapshot", "save", Path.Combine(member.Server.Scratch, "saved.db"));
+        Assert.InRange(await client.CountIntactAsync(), SmallMember.NearlyAllKeys, long.MaxValue);
     }
 
     [InteropFact("memory-limit")]
@@ -170,7 +178,7 @@ public sealed class SmallStoreTests
         await member.Server.LaunchAsync();
         using var session = await TreeSession.OpenAsync(member.ZooKeeperPort);
         Assert.Equal([0], await session.CallAsync(TreeSession.Create("/large")));
-        foreach (var numbers in Enumerable.Range(0, 19_000).Chunk(200))
+        foreach (var numbers in Enumerable.Range(0, Children).Chunk(200))
         {
             var errors = await session.CallAsync([.. numbers.Select(static number => TreeSession.Create($"/large/{number:D1000}"))]);
             Assert.All(errors, static error => Assert.Equal(0, error));
@@ -181,6 +189,16 @@ public sealed class SmallStoreTests
         Assert.Contains(true, listed);
         await Eventually.HoldsAsync(async () => await TryListAsync(await TreeSession.OpenAsync(member.ZooKeeperPort), "/large"));
         SmallMember.AssertSurvived(member.Server);
+    }
+
+    /// <summary>Checks the values of a client that writes every key in each round, so that a version must hold that round's value.</summary>
+    private static void AssertWritten(IEnumerable<KeyValue> entries)
+    {
+        foreach (var entry in entries)
+        {
+            TestValues.Check(entry.Key.Span, entry.Value.Span);
+            Assert.Equal(entry.Version, TestValues.WriteOf(entry.Value.Span));
+        }
     }
 
     /// <summary>The log after an earlier snapshot is dropped too. Otherwise a member that has the entries up to that snapshot would load none.</summary>
@@ -203,7 +221,9 @@ public sealed class SmallStoreTests
     {
         try
         {
-            Assert.Equal([0], await session.CallAsync(new Request(Opcode.GetChildren, path, false)));
+            var reply = await session.ReadAsync(new Request(Opcode.GetChildren, path, false));
+            var names = reply.ReadList(reply.ReadString).Order(StringComparer.Ordinal);
+            Assert.Equal(Enumerable.Range(0, Children).Select(static number => $"{number:D1000}"), names, StringComparer.Ordinal);
             return true;
         }
         catch (IOException)
@@ -223,7 +243,7 @@ public sealed class SmallStoreTests
         await CtlAsync(server, "del", "--prefix", StoreClient.Prefix);
         await client.CompactAsync();
         await CtlAsync(server, "alarm", "disarm");
-        await client.Keys.PutAsync(new PutRequest { Key = StoreClient.Key(0) });
+        await client.Keys.PutAsync(StoreClient.PutOf(StoreClient.Key(0), valueBytes: 1));
         await client.CompactAsync();
         await FillAsync(server);
     }

@@ -1,10 +1,14 @@
+using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
+using Etcdserverpb;
+using Google.Protobuf;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
+using Xunit;
 
 namespace Kv.Interop.SmallMachines;
 
@@ -35,7 +39,8 @@ public sealed class StalledWatcherTests : IDisposable
     {
         try
         {
-            using var response = await http.PostAsJsonAsync("/v3/kv/put", new { key = Key, value = new byte[bytes] });
+            var value = TestValues.Create(Convert.FromBase64String(Key), bytes, write: Stopwatch.GetTimestamp());
+            using var response = await http.PostAsJsonAsync("/v3/kv/put", new { key = Key, value });
             return response.IsSuccessStatusCode;
         }
         catch (HttpRequestException)
@@ -68,6 +73,13 @@ public sealed class StalledWatcherTests : IDisposable
             CloseWatchers();
             await AssertStoredAsync(bytes);
         }
+
+        server.UseFlags();
+        await member.KillAndRestartAsync();
+        using var reader = new StoreClient(server);
+        Assert.Equal(220_000, await reader.CountIntactAsync());
+        var written = await reader.Keys.RangeAsync(new RangeRequest { Key = ByteString.FromBase64(Key) });
+        Assert.Equal(1, StoreClient.CountIntact(written.Kvs));
 
         Task AssertStoredAsync(int bytes) => Eventually.HoldsAsync(() =>
         {

@@ -4,7 +4,9 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Testing;
 using Kv.Testing.Processes;
+using Mvccpb;
 using Xunit;
 
 namespace Kv.Interop.SmallMachines;
@@ -21,6 +23,8 @@ internal sealed class StoreClient(KvServer member, string address = "127.0.0.1")
         DisposeHttpClient = true,
         HttpHandler = new SocketsHttpHandler { ConnectCallback = async (_, _) => await ConnectAsync(address, member.Port) },
     });
+
+    private long _writes;
 
     public static ByteString First { get; } = ByteString.CopyFromUtf8(Prefix);
 
@@ -43,6 +47,23 @@ internal sealed class StoreClient(KvServer member, string address = "127.0.0.1")
     }
 
     public static ByteString Key(long number) => ByteString.CopyFromUtf8($"{Prefix}{number:D22}");
+
+    /// <summary>Returns a put of one of <see cref="TestValues"/>.</summary>
+    public static PutRequest PutOf(ByteString key, int valueBytes, long write = 0) =>
+        new() { Key = key, Value = UnsafeByteOperations.UnsafeWrap(TestValues.Create(key.Span, valueBytes, write)) };
+
+    /// <summary>Checks every byte of the values, and returns their number.</summary>
+    public static int CountIntact(IEnumerable<KeyValue> entries)
+    {
+        var count = 0;
+        foreach (var entry in entries)
+        {
+            TestValues.Check(entry.Key.Span, entry.Value.Span);
+            count++;
+        }
+
+        return count;
+    }
 
     /// <summary>Adds watchers until they are refused, and returns the reason; empty if all were created.</summary>
     public static async Task<string> AddWatchersAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, int count)
@@ -68,19 +89,37 @@ internal sealed class StoreClient(KvServer member, string address = "127.0.0.1")
         return call.ResponseStream.Current.CancelReason;
     }
 
-    /// <summary>Puts keys in a scattered order, several in each transaction.</summary>
+    /// <summary>Puts keys in a scattered order, several in each transaction. The values have the number of this call, from 1, as their write.</summary>
     public Task PutAsync(int keys, int valueBytes, int perTxn = 20)
     {
-        var value = ByteString.CopyFrom(new byte[valueBytes]);
+        var write = Interlocked.Increment(ref _writes);
         return Parallel.ForAsync(0, keys / perTxn, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (batch, _) =>
         {
             var numbers = Enumerable.Range(batch * perTxn, perTxn).Select(number => number * 7919L % keys);
-            var puts = numbers.Select(number => new RequestOp { RequestPut = new PutRequest { Key = Key(number), Value = value } });
+            var puts = numbers.Select(number => new RequestOp { RequestPut = PutOf(Key(number), valueBytes, write) });
             await Keys.TxnAsync(new TxnRequest { Success = { puts } }, cancellationToken: CancellationToken.None);
         });
     }
 
     public async Task<RangeResponse> CountAsync() => await Keys.RangeAsync(new RangeRequest { Key = First, RangeEnd = End, CountOnly = true });
+
+    /// <summary>Reads all keys in pages, checks every byte of their values, and returns their number.</summary>
+    public async Task<long> CountIntactAsync(int pageKeys = 5000)
+    {
+        var request = new RangeRequest { Key = First, RangeEnd = End, Limit = pageKeys };
+        var count = 0L;
+        while (true)
+        {
+            var page = await Keys.RangeAsync(request);
+            count += CountIntact(page.Kvs);
+            if (!page.More)
+            {
+                return count;
+            }
+
+            request.Key = ByteString.CopyFrom([.. page.Kvs[^1].Key.Span, 0]);
+        }
+    }
 
     public async Task CompactAsync()
     {
@@ -103,9 +142,12 @@ internal sealed class StoreClient(KvServer member, string address = "127.0.0.1")
     {
         var lease = await Leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 });
         using var watch = await WatchAsync();
-        await Keys.PutAsync(new PutRequest { Key = Key(0), Lease = lease.ID });
+        var put = PutOf(Key(0), valueBytes: 16, write: lease.ID);
+        put.Lease = lease.ID;
+        await Keys.PutAsync(put);
         Assert.True(await watch.ResponseStream.MoveNext());
-        Assert.Equal(lease.ID, Assert.Single(watch.ResponseStream.Current.Events).Kv.Lease);
+        var seen = Assert.Single(watch.ResponseStream.Current.Events).Kv;
+        Assert.Equal((put.Key, put.Value, put.Lease), (seen.Key, seen.Value, seen.Lease));
     }
 
     public void Dispose() => _channel.Dispose();

@@ -1,18 +1,19 @@
 using Kv.Interop.ZooKeeper;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Interop.Tenants;
 
-/// <summary>A ZooKeeper session that only reads the headers of its replies.</summary>
+/// <summary>A ZooKeeper session whose nodes hold <see cref="TestValues"/>. Most calls only read the headers of their replies.</summary>
 internal sealed class TreeSession(WireConnection connection) : IDisposable
 {
     public const int PingXid = -2;
 
     private int _xid;
 
-    public static Request Create(string path, int bytes = 0) => new(Opcode.Create, path, new byte[bytes], Acl.Open, 0);
+    public static Request Create(string path, int bytes = 0) => new(Opcode.Create, path, TestValues.Create(path, bytes), Acl.Open, 0);
 
-    public static Request SetData(string path, int bytes) => new(Opcode.SetData, path, new byte[bytes], -1);
+    public static Request SetData(string path, int bytes, long write = 0) => new(Opcode.SetData, path, TestValues.Create(path, bytes, write), -1);
 
     public static async Task<TreeSession> OpenAsync(int port)
     {
@@ -46,6 +47,23 @@ internal sealed class TreeSession(WireConnection connection) : IDisposable
         }
 
         return errors;
+    }
+
+    /// <summary>Sends a request that must succeed, and returns its reply after the header.</summary>
+    public async Task<Wire> ReadAsync(Request request)
+    {
+        await SendAsync(request);
+        var reply = await connection.ReceiveAsync() ?? throw new IOException("the member has closed the connection");
+        Assert.Equal(_xid, reply.ReadInt());
+        reply.ReadLong();
+        Assert.Equal(0, reply.ReadInt());
+        return reply;
+    }
+
+    public async Task AssertIntactAsync(string path)
+    {
+        var reply = await ReadAsync(new Request(Opcode.GetData, path, false));
+        TestValues.Check(path, reply.ReadBytes());
     }
 
     public void Dispose() => connection.Dispose();
