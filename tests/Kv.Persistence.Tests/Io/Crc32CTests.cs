@@ -38,6 +38,23 @@ public sealed class Crc32CTests
         }
     }
 
+    [Fact]
+    public void Long_data_gives_the_bitwise_result_at_any_offset_and_after_any_prefix()
+    {
+        var data = new byte[20_000];
+        var random = new Random(2);
+        random.NextBytes(data);
+        int[] lengths = [1535, 1536, 1537, 1544, 3071, 3072, 3073, .. Enumerable.Range(0, 50).Select(_ => random.Next(1536, 19_000))];
+        foreach (var length in lengths)
+        {
+            var bytes = data.AsSpan(random.Next(16), length);
+            var cut = random.Next(length);
+            var expected = BitByBit(bytes);
+            Assert.Equal(expected, Crc32C.Compute(bytes));
+            Assert.Equal(expected, Crc32C.Append(Crc32C.Compute(bytes[..cut]), bytes[cut..]));
+        }
+    }
+
     private static uint BitByBit(ReadOnlySpan<byte> data)
     {
         var state = uint.MaxValue;
