@@ -268,6 +268,11 @@ public static partial class Log
     public static void PeerRejected(this ILogger log, string remote, string error, string serverName, X509Certificate2? certificate, long unlogged) =>
         Write(log, LogLevel.Warning, 60, "rejected connection on peer endpoint", Rejection(remote, error, serverName, certificate, unlogged));
 
+    /// <summary>Logs that a connection with a peer is closed because it delivered damaged data.</summary>
+    internal static void PeerChecksumMismatch(this ILogger log, string remote, string peer, string error, long unlogged) => Write(log, LogLevel.Warning, 61,
+        "closed peer connection after a checksum mismatch",
+        [("remote-addr", remote), ("remote-peer-id", peer), ("error", error), ("not-logged-before", unlogged)]);
+
     // 80-89: clients' connections.
 
     /// <summary>Logs a rejected client connection: the certificate is invalid, or the client does not use TLS.</summary>

@@ -26,6 +26,7 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     private readonly NodeAddresses _nodes = new();
     private NodeEndpoint _endpoint;
     private PeerNetwork _network;
+    private ChecksumMismatches? _mismatches;
     private TrustedSenders _trusted;
     private Func<Stream, CancellationToken, Task>? _serve;
     private ClientClusterStore? _store;
@@ -180,8 +181,8 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     private static string Setting(string key, TimeSpan? time) =>
         time is { } set ? FormattableString.Invariant($"{key} = {(long)set.TotalMilliseconds}ms\n") : "";
 
-    private static PeerNetwork CreateNetwork(KvSettings settings) =>
-        new(settings, new ListenSockets(ReusesPort: false, ReusesAddress: false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System);
+    private PeerNetwork CreateNetwork(KvSettings settings) => new(
+        settings, new ListenSockets(ReusesPort: false, ReusesAddress: false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System, _mismatches);
 
     private static T? ServiceOf<T>(ActorSystem system) => system.Settings.Setup.Get<DependencyResolverSetup>().Value.DependencyResolver.GetService<T>();
 
@@ -212,6 +213,7 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     {
         try
         {
+            _mismatches = new ChecksumMismatches(LoggersOf(system).CreateLogger("Kv.Hosting"), counter: null, TimeProvider.System);
             var remoting = UsesRemotingSettings ? RemotingSettings.Read(_applicationConfig(), _maxMessageBytes) : new RemotingSettings();
             _endpoint = NodeEndpoint.Resolve(_options, remoting, isWildcard => LocalAddress.Find(ClientOf(system).Connection.Endpoints, isWildcard));
         }

@@ -7,7 +7,9 @@ using Kv.Actors.Remoting;
 namespace Kv.Testing;
 
 /// <summary>An <see cref="IPeerNetwork"/> over plain TCP on loopback, for nodes without a web server.</summary>
-/// <remarks>A stream begins with a header line of seven numbers. The answer is an empty line, or the reason for refusing the stream.</remarks>
+/// <remarks>
+/// A stream begins with a header line of seven numbers. The answer is an empty line, or the reason for refusing the stream. All frames have checksums.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
 {
@@ -42,7 +44,7 @@ public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
                     FormattableString.Invariant(
                         $"{(int)head.Kind} {head.Cluster.Value} {head.From.Value} {head.To.Value} {head.Incarnation} {head.Lineage} {head.LineageBasis}\n")),
                 cancel);
-            return await LineAsync(stream, cancel) is { Length: > 0 } wrong ? throw new IOException(wrong) : stream;
+            return await LineAsync(stream, cancel) is { Length: > 0 } wrong ? throw new IOException(wrong) : WithChecksums(stream);
         }
         catch (SocketException refused)
         {
@@ -101,7 +103,7 @@ public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
             await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(wrong + "\n"), _stop.Token);
             if (wrong is null)
             {
-                await streams.ServeAsync(head, stream, $"{socket.RemoteEndPoint}", _stop.Token);
+                await streams.ServeAsync(head, WithChecksums(stream), $"{socket.RemoteEndPoint}", _stop.Token);
             }
         }
         catch (Exception ended) when (ended is IOException or OperationCanceledException)
@@ -109,6 +111,8 @@ public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
             // The other side went away, or this network is disposed of.
         }
     }
+
+    private static ChecksummedStream WithChecksums(NetworkStream stream) => new(stream, static error => Console.Error.WriteLine($"peer stream: {error}"));
 
     private static async Task<string> LineAsync(NetworkStream stream, CancellationToken cancel)
     {

@@ -13,6 +13,8 @@ public sealed class PeerMetrics
             "kvactors_left_out_peers", "1 for a member whose messages are dropped because its history contradicts this member's.", "Local", "Remote");
         LineageConflicts = registry.Counter(
             "kvactors_lineage_conflicts_total", "Responses from members that have this cluster's id but data of another lineage.");
+        ChecksumMismatches = registry.Counter(
+            "kvactors_peer_checksum_mismatches_total", "Connections with peers that this member closed because it received damaged data.");
         Disconnected = registry.Counters("etcd_network_disconnected_peers_total", "The total number of disconnected peers.", "Local", "Remote");
         SentBytes = registry.Counters("etcd_network_peer_sent_bytes_total", "The approximate total number of bytes sent to peers.", "To");
         ReceivedBytes = registry.Counters("etcd_network_peer_received_bytes_total", "The approximate total number of bytes received from peers.", "From");
@@ -46,6 +48,9 @@ public sealed class PeerMetrics
 
     /// <summary>Responses from members that have this cluster's id but data of another lineage.</summary>
     public Counter LineageConflicts { get; }
+
+    /// <summary>Connections that were closed for damaged data. It has no label, because the sender's id may be the damaged part.</summary>
+    internal Counter ChecksumMismatches { get; }
 
     /// <summary>Number of times that the connection to a member was lost. Labels: Local, Remote.</summary>
     public MetricFamily<Counter> Disconnected { get; }

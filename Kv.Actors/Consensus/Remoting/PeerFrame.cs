@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Kv.Actors.Remoting;
 
-/// <summary>Frames messages in a stream between members with a length prefix.</summary>
+/// <summary>Frames messages with a length prefix, for peers that do not know <see cref="ChecksummedFrame"/>s.</summary>
 /// <remarks><code>
 ///  offset  size  field
 ///       0     4  length    little-endian; 0 is a keep-alive without a message
@@ -19,16 +19,12 @@ internal static class PeerFrame
     /// </summary>
     public const int MaxBytes = (1 << 30) + (1 << 20);
 
-    /// <summary>An empty frame, sent as a keep-alive.</summary>
+    /// <summary>An empty frame. The receiver of Raft's messages sends it as a keep-alive in either format, and the other side does not parse it.</summary>
     public static readonly ReadOnlyMemory<byte> Empty = new byte[HeadBytes];
 
     /// <summary>Writes the length before a message.</summary>
     public static void WriteHead(Span<byte> destination, int length) => BinaryPrimitives.WriteInt32LittleEndian(destination, length);
 
-    /// <summary>The length of the message that follows.</summary>
-    /// <exception cref="InvalidDataException">The length exceeds the limit.</exception>
-    public static int ReadHead(ReadOnlySpan<byte> source, int maxBytes) =>
-        BinaryPrimitives.ReadInt32LittleEndian(source) is >= 0 and var length && length <= maxBytes
-            ? length
-            : throw new InvalidDataException($"a message of {BinaryPrimitives.ReadUInt32LittleEndian(source)} bytes exceeds the limit of {maxBytes}");
+    /// <summary>Reads the length of the message that follows. The caller checks its range.</summary>
+    public static FrameHead ReadHead(ReadOnlySpan<byte> source) => new(BinaryPrimitives.ReadInt32LittleEndian(source), MessageCrc: 0, HeadCrc: 0);
 }

@@ -1,21 +1,25 @@
 using System.Runtime.CompilerServices;
 using Kv.Persistence.GarbageCollection;
+using Kv.Persistence.Io;
 
 namespace Kv.Actors.Remoting;
 
-/// <summary>Reads framed messages from a stream.</summary>
+/// <summary>Reads framed messages from a stream. From a <see cref="ChecksummedStream"/>, it returns only messages that it has verified.</summary>
 /// <remarks>
 /// Small messages are read in batches into one buffer. A larger message gets its own array, but only after it has filled the buffer, and that array grows as
 /// data arrives. A sender that merely claims a large length therefore costs no memory.
 /// </remarks>
 /// <param name="stream">The stream; this must be its only reader.</param>
-/// <param name="bufferBytes">Size of the buffer, at least <see cref="PeerFrame.HeadBytes"/>.</param>
+/// <param name="bufferBytes">Size of the buffer, at least <see cref="ChecksummedFrame.HeadBytes"/>.</param>
 /// <param name="maxBytes">The maximum message size.</param>
 /// <param name="shares">Whether messages are slices of the buffer, valid until the next call, instead of separate arrays.</param>
 internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxBytes, bool shares)
 {
     private const int FirstLargeBytes = 4 << 20;
     private readonly byte[] _buffer = LargeArrays.Allocate(bufferBytes);
+    private readonly ChecksummedStream? _checksummed = stream as ChecksummedStream;
+    private readonly int _headBytes = stream is ChecksummedStream ? ChecksummedFrame.HeadBytes : PeerFrame.HeadBytes;
+    private uint _previousCrc;
     private int _start;
     private int _end;
     private volatile bool _hasRead;
@@ -30,7 +34,7 @@ internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxByt
 
     /// <summary>Reads the next message; an empty result means the end of the stream.</summary>
     /// <exception cref="InvalidDataException">The stream does not contain valid frames.</exception>
-    /// <exception cref="IOException">The connection broke, or ended within a message.</exception>
+    /// <exception cref="IOException">The connection broke or ended within a message, or a checksum does not match.</exception>
     public ValueTask<ReadOnlyMemory<byte>> ReadAsync(CancellationToken cancel) =>
         TryTake(out var message) ? ValueTask.FromResult(message) : ReadMoreAsync(cancel);
 
@@ -67,10 +71,12 @@ internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxByt
 
     private async ValueTask<ReadOnlyMemory<byte>> ReadLargeAsync(CancellationToken cancel)
     {
-        var length = PeerFrame.ReadHead(_buffer, maxBytes);
+        var head = ReadHead();
+        var length = head.Length;
         var message = LargeArrays.Allocate(Math.Min(length, FirstLargeBytes));
-        var there = _end - PeerFrame.HeadBytes;
-        _buffer.AsSpan(PeerFrame.HeadBytes, there).CopyTo(message);
+        var there = _end - _headBytes;
+        _buffer.AsSpan(_headBytes, there).CopyTo(message);
+        var crc = AppendCrc(0, message.AsSpan(0, there));
         (_start, _end) = (0, 0);
         while (there < length)
         {
@@ -86,26 +92,29 @@ internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxByt
             }
 
             _hasRead = true;
+            crc = AppendCrc(crc, message.AsSpan(there, count));    // while the bytes are in the processor's cache
             there += count;
         }
 
+        Accept(head, crc);
         return message;
     }
 
     private bool TryTake(out ReadOnlyMemory<byte> message)
     {
         message = default;
-        while (_end - _start >= PeerFrame.HeadBytes)
+        while (_end - _start >= _headBytes)
         {
-            var length = PeerFrame.ReadHead(_buffer.AsSpan(_start), maxBytes);
-            if (_end - _start - PeerFrame.HeadBytes < length)
+            var head = ReadHead();
+            if (_end - _start - _headBytes < head.Length)
             {
                 return false;
             }
 
-            var found = _buffer.AsMemory(_start + PeerFrame.HeadBytes, length);
-            _start += PeerFrame.HeadBytes + length;
-            if (length > 0)
+            var found = _buffer.AsMemory(_start + _headBytes, head.Length);
+            Accept(head, AppendCrc(0, found.Span));
+            _start += _headBytes + head.Length;
+            if (head.Length > 0)
             {
                 message = shares ? found : found.ToArray();
                 return true;
@@ -118,5 +127,36 @@ internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxByt
         }
 
         return false;
+    }
+
+    /// <summary>Reads and checks the head at the start of the unread bytes, without consuming it.</summary>
+    private FrameHead ReadHead()
+    {
+        var source = _buffer.AsSpan(_start, _headBytes);
+        FrameHead head;
+        if (_checksummed is null)
+        {
+            head = PeerFrame.ReadHead(source);
+        }
+        else if (!ChecksummedFrame.TryReadHead(source, _previousCrc, out head))
+        {
+            throw _checksummed.Mismatch("the head of a frame");
+        }
+
+        var length = (uint)head.Length;
+        return length <= maxBytes ? head : throw new InvalidDataException($"a message of {length} bytes exceeds the limit of {maxBytes}");
+    }
+
+    private uint AppendCrc(uint crc, ReadOnlySpan<byte> bytes) => _checksummed is null ? 0 : Crc32C.Append(crc, bytes);
+
+    /// <summary>Compares a message's checksum with the one in its head, and advances to the next frame.</summary>
+    private void Accept(FrameHead head, uint messageCrc)
+    {
+        if (_checksummed is not null && messageCrc != head.MessageCrc)
+        {
+            throw _checksummed.Mismatch($"a message of {head.Length} bytes");
+        }
+
+        _previousCrc = head.HeadCrc;
     }
 }

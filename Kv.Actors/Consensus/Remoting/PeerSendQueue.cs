@@ -4,6 +4,7 @@ using Kv.Actors.Peers;
 namespace Kv.Actors.Remoting;
 
 /// <summary>A bounded queue of encoded messages, in blocks of whole messages that are written at once. Not thread-safe.</summary>
+/// <remarks>Blocks hold <see cref="ChecksummedFrame"/>s whose checksums are not written yet, because these depend on the stream that sends them.</remarks>
 /// <param name="maxBytes">The queue's capacity in bytes; a single larger message is also accepted.</param>
 /// <param name="blockBytes">Smallest size of a block.</param>
 internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
@@ -33,7 +34,7 @@ internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
     /// <returns>False if the queue is full.</returns>
     public bool TryAdd(int length, out Span<byte> destination)
     {
-        var size = PeerFrame.HeadBytes + length;
+        var size = ChecksummedFrame.HeadBytes + length;
         if (Bytes > 0 && Bytes + size > maxBytes)
         {
             destination = default;
@@ -41,13 +42,13 @@ internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
         }
 
         destination = Room(size);
-        PeerFrame.WriteHead(destination, length);
-        destination = destination[PeerFrame.HeadBytes..];
+        ChecksummedFrame.WriteLength(destination, length);
+        destination = destination[ChecksummedFrame.HeadBytes..];
         return true;
     }
 
     /// <summary>Adds an empty frame as a keep-alive, which the receiver skips.</summary>
-    public void AddEmpty() => PeerFrame.Empty.Span.CopyTo(Room(PeerFrame.HeadBytes));
+    public void AddEmpty() => ChecksummedFrame.WriteLength(Room(ChecksummedFrame.HeadBytes), 0);
 
     /// <summary>Takes the bytes to write next; the caller returns their array to the shared pool.</summary>
     public bool TryTake(out ArraySegment<byte> bytes)

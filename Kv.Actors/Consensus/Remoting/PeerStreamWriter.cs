@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Kv.Actors.Remoting;
 
-/// <summary>Writes a queue to one stream, a block at a time.</summary>
+/// <summary>Writes a queue to one stream, a block at a time, with checksums if it is a <see cref="ChecksummedStream"/>.</summary>
 /// <remarks>
 /// <see cref="Flush"/> writes on the caller's thread as long as the network accepts data, so no other thread has to be woken. Messages queued during a write
 /// are sent with the next write. A stream that fails is closed, which its reader detects.
@@ -15,6 +15,7 @@ internal sealed class PeerStreamWriter(Stream stream, PeerSendQueue queue, Lock 
 {
     private bool _isWriting;
     private bool _isOver;
+    private uint _previousCrc;
 
     /// <summary>Whether a write is in progress.</summary>
     public bool IsWriting
@@ -65,7 +66,8 @@ internal sealed class PeerStreamWriter(Stream stream, PeerSendQueue queue, Lock 
             {
                 try
                 {
-                    await stream.WriteAsync(bytes).ConfigureAwait(false);
+                    var frames = FinishFrames(bytes);
+                    await stream.WriteAsync(frames).ConfigureAwait(false);
                 }
                 finally
                 {
@@ -79,6 +81,19 @@ internal sealed class PeerStreamWriter(Stream stream, PeerSendQueue queue, Lock 
         {
             await stream.DisposeAsync().ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Brings a block into the stream's format, in place.</summary>
+    private Memory<byte> FinishFrames(Memory<byte> block)
+    {
+        if (stream is not ChecksummedStream)
+        {
+            var length = ChecksummedFrame.Strip(block.Span);
+            return block[..length];
+        }
+
+        _previousCrc = ChecksummedFrame.Seal(block.Span, _previousCrc);
+        return block;
     }
 
     private bool TryTake(out ArraySegment<byte> bytes)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Http.Headers;
+using System.Text;
 using Kv.Actors.Model;
 using Kv.Actors.Remoting;
 using Kv.Gateway.Http;
@@ -11,19 +12,27 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Kv.Gateway.Peers;
 
 /// <summary>Serves the peer URLs: streams at <c>/raft</c> and <c>/akka</c>, and HTTP endpoints at all other paths.</summary>
-/// <remarks>A stream starts as an HTTP/1.1 upgrade request. It has the headers of etcd's own streams, which name the cluster and the members.</remarks>
-internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate pages, RejectedConnections rejected) : IHttpApplication<HttpContext>
+/// <remarks>
+/// A stream starts as an HTTP/1.1 upgrade request. It has the headers of etcd's own streams, which name the cluster and the members, and a
+/// <see cref="HandshakeChecksum"/>.
+/// </remarks>
+internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate pages, RejectedConnections rejected, ChecksumMismatches mismatches)
+    : IHttpApplication<HttpContext>
 {
     private const string ClusterHeader = "X-Etcd-Cluster-ID", FromHeader = "X-Server-From", ToHeader = "X-Raft-To", RunHeader = "X-Kv-Run";
     private const string LineageHeader = "X-Kv-Lineage", BasisHeader = "X-Kv-Lineage-Basis";
     private const string RaftPath = "/raft", AkkaPath = "/akka";
     private const string Prompt = "kv-raft-prompt", Bulk = "kv-raft-bulk", Akka = "kv-akka";
 
+    /// <summary>The headers in a request's checksum. This list is part of the protocol: a new header needs a checksum of its own.</summary>
+    private static readonly string[] _checksummedHeaders = ["Upgrade", ClusterHeader, FromHeader, ToHeader, RunHeader, LineageHeader, BasisHeader];
+
     /// <summary>Returns the path at which a kind of stream is requested.</summary>
     public static string PathOf(PeerStreamKind kind) => kind == PeerStreamKind.Akka ? AkkaPath : RaftPath;
 
     /// <summary>Writes the headers that request a stream.</summary>
-    public static void Write(HttpRequestHeaders headers, PeerStreamHead head)
+    /// <returns>The request's checksum.</returns>
+    public static string Write(HttpRequestHeaders headers, PeerStreamHead head)
     {
         headers.Connection.Add("Upgrade");
         headers.Upgrade.Add(new ProductHeaderValue(head.Kind switch { PeerStreamKind.Prompt => Prompt, PeerStreamKind.Bulk => Bulk, _ => Akka }));
@@ -33,6 +42,9 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
         headers.Add(RunHeader, head.Incarnation.ToString(CultureInfo.InvariantCulture));
         headers.Add(LineageHeader, head.Lineage.ToString("x", CultureInfo.InvariantCulture));
         headers.Add(BasisHeader, head.LineageBasis.ToString("x", CultureInfo.InvariantCulture));
+        var checksum = HandshakeChecksum.OfRequest(PathOf(head.Kind), _checksummedHeaders.Select(name => headers.NonValidated[name].ToString()));
+        HandshakeChecksum.Write(checksum, headers.Add);
+        return checksum;
     }
 
     /// <inheritdoc/>
@@ -44,16 +56,29 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
     }
 
     /// <inheritdoc/>
-    public Task ProcessRequestAsync(HttpContext context) =>
-        context.Request.Path.Value is RaftPath or AkkaPath && context.Features.Get<IHttpUpgradeFeature>() is { IsUpgradableRequest: true } upgrade
-            ? ServeStreamAsync(context, upgrade)
-            : pages(context);
+    public Task ProcessRequestAsync(HttpContext context)
+    {
+        var path = context.Request.Path.Value ?? "";
+        string ReadHeader(string name) => context.Request.Headers[name].ToString();
+        var checksum = HandshakeChecksum.OfRequest(path, _checksummedHeaders.Select(ReadHeader));
+        var check = HandshakeChecksum.Verify(checksum, ReadHeader);
+        if (check == HandshakeCheck.Mismatch)
+        {
+            return RefuseDamagedAsync(context);
+        }
 
-    private async Task ServeStreamAsync(HttpContext context, IHttpUpgradeFeature upgrade)
+        var offered = check == HandshakeCheck.Matches ? checksum : "";
+        return path is RaftPath or AkkaPath && context.Features.Get<IHttpUpgradeFeature>() is { IsUpgradableRequest: true } upgrade
+            ? ServeStreamAsync(context, upgrade, offered)
+            : pages(context);
+    }
+
+    /// <summary>Accepts or refuses a request whose verified checksum is <paramref name="checksum"/>, or empty if it has none.</summary>
+    private async Task ServeStreamAsync(HttpContext context, IHttpUpgradeFeature upgrade, string checksum)
     {
         if (Read(context.Request) is not { } said)
         {
-            await RefuseAsync(context, "incompatible version").ConfigureAwait(false);
+            await RefuseAsync(context, "incompatible version", checksum).ConfigureAwait(false);
             return;
         }
 
@@ -65,7 +90,7 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
 
         if (streams.WhyNot(head) is { } wrong)
         {
-            await RefuseAsync(context, wrong).ConfigureAwait(false);
+            await RefuseAsync(context, wrong, checksum).ConfigureAwait(false);
             return;
         }
 
@@ -75,18 +100,39 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
         }
 
         context.Response.Headers.Upgrade = context.Request.Headers.Upgrade;
-        var stream = await upgrade.UpgradeAsync().ConfigureAwait(false);
-        await using (stream.ConfigureAwait(false))
+        WriteChecksum(context.Response, checksum, StatusCodes.Status101SwitchingProtocols, []);
+        var upgraded = await upgrade.UpgradeAsync().ConfigureAwait(false);
+        await using (upgraded.ConfigureAwait(false))
         {
-            await streams.ServeAsync(head, stream, RemoteOf(context), context.RequestAborted).ConfigureAwait(false);
+            var remote = RemoteOf(context);
+            var stream = checksum.Length == 0 ? upgraded : mismatches.Watch(upgraded, head.Kind, remote, head.From);
+            await streams.ServeAsync(head, stream, remote, context.RequestAborted).ConfigureAwait(false);
         }
     }
 
-    private Task RefuseAsync(HttpContext context, string why)
+    private Task RefuseAsync(HttpContext context, string why, string checksum)
     {
+        const int Status = StatusCodes.Status412PreconditionFailed;
         rejected.Log(RemoteOf(context), why);
         context.Response.Headers.Connection = "close";
-        return TextResponses.Write(context, StatusCodes.Status412PreconditionFailed, TextResponses.Text, why + "\n", noSniff: true);
+        var body = Encoding.UTF8.GetBytes(why + "\n");
+        WriteChecksum(context.Response, checksum, Status, body);
+        return TextResponses.Write(context, Status, TextResponses.Text, body, noSniff: true);
+    }
+
+    /// <summary>Responds without a checksum, because the request's is unknown. The caller only tries again.</summary>
+    private Task RefuseDamagedAsync(HttpContext context)
+    {
+        const string Error = "the request for a stream does not match its checksum";
+        mismatches.Report(RemoteOf(context), peer: default, Error);
+        context.Response.Headers.Connection = "close";
+        return TextResponses.Write(context, StatusCodes.Status400BadRequest, TextResponses.Text, Error + "\n", noSniff: true);
+    }
+
+    private static void WriteChecksum(HttpResponse response, string ofRequest, int status, ReadOnlySpan<byte> body)
+    {
+        var checksum = HandshakeChecksum.OfResponse(ofRequest, status, body);
+        HandshakeChecksum.Write(checksum, (name, text) => response.Headers[name] = text);
     }
 
     private static string RemoteOf(HttpContext context) => $"{context.Connection.RemoteIpAddress}:{context.Connection.RemotePort}";

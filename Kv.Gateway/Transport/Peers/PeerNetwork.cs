@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Text;
 using Kv.Actors.Metrics;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
@@ -42,6 +43,7 @@ internal sealed class PeerNetwork : IPeerNetwork
     private readonly TimeProvider _clock;
     private readonly Lock _loading = new();
     private readonly RejectedConnections _rejected;
+    private readonly ChecksumMismatches _mismatches;
     private readonly HttpMessageInvoker _client;
     private readonly IPAddress? _from;
     private volatile TlsCertificates? _certificates;
@@ -54,12 +56,15 @@ internal sealed class PeerNetwork : IPeerNetwork
     /// <param name="pages">Handles requests that are not streams.</param>
     /// <param name="log">Logs rejected connections.</param>
     /// <param name="clock">For certificates' validity.</param>
+    /// <param name="mismatches">Reports damaged data; by default only to <paramref name="log"/>.</param>
     /// <exception cref="InvalidDataException">A URL or certificate cannot be used; the message says which.</exception>
-    public PeerNetwork(KvSettings settings, ListenSockets sockets, RequestDelegate pages, ILogger log, TimeProvider clock)
+    public PeerNetwork(
+        KvSettings settings, ListenSockets sockets, RequestDelegate pages, ILogger log, TimeProvider clock, ChecksumMismatches? mismatches = null)
     {
         (_settings, _sockets, _clock) = (settings, sockets, clock);
         _urls = [.. settings.ListenPeerUrls.Select(Parse)];
         (_pages, _rejected) = (pages, new RejectedConnections(log.PeerRejected, clock));
+        _mismatches = mismatches ?? new ChecksumMismatches(log, counter: null, clock);
         _from = settings.ConnectsFromAdvertised
             ? settings.AdvertisePeerUrls.Select(static url => Parse(url).Address)
                 .FirstOrDefault(static address => address is not null && !IPAddress.IsLoopback(address))
@@ -88,7 +93,8 @@ internal sealed class PeerNetwork : IPeerNetwork
     /// <summary>Creates the network of a node, with etcd's peer endpoints.</summary>
     public static PeerNetwork Create(KvSettings settings, KvServerOptions options, RequestDelegate pages, NodeMetrics metrics, ILogger log)
     {
-        var network = new PeerNetwork(settings, ListenSockets.Of(options), pages, log, TimeProvider.System);
+        var mismatches = new ChecksumMismatches(log, metrics.Peers.ChecksumMismatches, TimeProvider.System);
+        var network = new PeerNetwork(settings, ListenSockets.Of(options), pages, log, TimeProvider.System, mismatches);
         network._certificates?.PublishEnds(metrics, "peer");
         return network;
     }
@@ -126,7 +132,7 @@ internal sealed class PeerNetwork : IPeerNetwork
         _server = new KestrelServer(Options.Create(options), listeners, NullLoggerFactory.Instance);
         try
         {
-            await _server.StartAsync(new PeerApplication(streams, _pages, _rejected), CancellationToken.None).ConfigureAwait(false);
+            await _server.StartAsync(new PeerApplication(streams, _pages, _rejected, _mismatches), CancellationToken.None).ConfigureAwait(false);
         }
         catch (IOException failure)
         {
@@ -150,19 +156,22 @@ internal sealed class PeerNetwork : IPeerNetwork
         var address = new UriBuilder("http", target.IsUnix ? "localhost" : target.Host, target.IsUnix ? 80 : target.Port, PeerApplication.PathOf(head.Kind));
         using var request = new HttpRequestMessage(HttpMethod.Get, address.Uri);
         request.Options.Set(UrlKey, target);
-        PeerApplication.Write(request.Headers, head);
+        var checksum = PeerApplication.Write(request.Headers, head);
         try
         {
             var response = await _client.SendAsync(request, cancel).ConfigureAwait(false);
             if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
             {
-                return await response.Content.ReadAsStreamAsync(cancel).ConfigureAwait(false);
+                var hasChecksums = VerifyResponse(response, [], checksum, url, head);
+                var stream = await response.Content.ReadAsStreamAsync(cancel).ConfigureAwait(false);
+                return hasChecksums ? _mismatches.Watch(stream, head.Kind, url, head.To) : stream;
             }
 
             using (response)
             {
-                var why = await response.Content.ReadAsStringAsync(cancel).ConfigureAwait(false);
-                throw new IOException($"{url}: {(int)response.StatusCode} {why.Trim()}");
+                var body = await response.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false);
+                VerifyResponse(response, body, checksum, url, head);   // some reasons make this member stop
+                throw new IOException($"{url}: {(int)response.StatusCode} {Encoding.UTF8.GetString(body).Trim()}");
             }
         }
         catch (Exception failure) when (failure is HttpRequestException or AuthenticationException or SocketException)
@@ -183,6 +192,24 @@ internal sealed class PeerNetwork : IPeerNetwork
         }
 
         _client.Dispose();
+    }
+
+    /// <summary>Verifies the response to a request for a stream, and returns whether it has a checksum.</summary>
+    /// <exception cref="IOException">The response is damaged; its connection is closed.</exception>
+    private bool VerifyResponse(HttpResponseMessage response, ReadOnlySpan<byte> body, string requestChecksum, string url, PeerStreamHead head)
+    {
+        string ReadHeader(string name) => response.Headers.NonValidated.TryGetValues(name, out var values) ? values.ToString() : "";
+        var computed = HandshakeChecksum.OfResponse(requestChecksum, (int)response.StatusCode, body);
+        var check = HandshakeChecksum.Verify(computed, ReadHeader);
+        if (check != HandshakeCheck.Mismatch)
+        {
+            return check == HandshakeCheck.Matches;
+        }
+
+        const string Error = "the response to a request for a stream does not match its checksum";
+        response.Dispose();
+        _mismatches.Report(url, head.To, Error);
+        throw new IOException($"{url}: {Error}");
     }
 
     private void Listen(KestrelServerOptions kestrel, KvUrl url)

@@ -32,7 +32,9 @@ internal sealed class NodeStreams(IAkkaStreams real, TestNetwork network, int no
         }
 
         // A killed node has closed its port, so the refusal comes from the operating system.
-        return new LinkStream(await real.ConnectAsync(url, cancel).ConfigureAwait(false), network, node, other);
+        var stream = await real.ConnectAsync(url, cancel).ConfigureAwait(false);
+        var link = new LinkStream(stream, network, node, other);
+        return stream is ChecksummedStream checksummed ? checksummed.Mark(link) : link;
     }
 
     /// <inheritdoc/>

@@ -25,7 +25,9 @@ public sealed class PeerSendQueueTests
         {
             blocks++;
             waiting -= block.Count;
-            var reader = new PeerFrameReader(new MemoryStream(block.ToArray()), bufferBytes: 256, maxBytes: 1 << 20, shares: true);
+            ChecksummedFrame.Seal(block, previousCrc: 0);
+            var stream = new ChecksummedStream(new MemoryStream(block.ToArray()), Assert.Fail);
+            var reader = new PeerFrameReader(stream, bufferBytes: 256, maxBytes: 1 << 20, shares: true);
             while (await reader.ReadAsync(CancellationToken.None) is { Length: > 0 } bytes)
             {
                 var message = PeerWire.Decode(bytes);

@@ -6,6 +6,7 @@ using Kv.Actors.Remoting;
 using Kv.Actors.Replication;
 using Kv.Actors.Tests.Raft;
 using Kv.Testing;
+using Kv.Testing.Network;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -104,6 +105,29 @@ public sealed class PeerTransportTests : PatientTestKit
         Assert.True(one.Connect(Member(_two, _twoUrl)).TrySend(new PeerMessage.Consensus(forward)));
 
         Assert.Equal(_two.Value, (await inbox.NextAsync<RaftCommand.Unreachable>()).Member);
+    }
+
+    [Fact]
+    public async Task A_damaged_message_is_not_delivered_and_its_sender_learns_of_the_loss_and_reconnects()
+    {
+        await using var one = await StartAsync(_one, _oneUrl);
+        await using var two = await StartAsync(_two, _twoUrl);
+        await using var proxy = new TcpProxy(_twoUrl);
+        var (inboxOfOne, inboxOfTwo) = (Inbox(one), Inbox(two));
+        var toTwo = one.Connect(Member(_two, proxy.Url));
+        using var damage = proxy.Requests.Filter(static chunk =>
+        {
+            chunk.AsSpan().Replace((byte)'x', (byte)'y');
+            return ChunkFate.Pass;
+        });
+
+        toTwo.TrySend(new PeerMessage.Ask(1, PeerRpc.Status, "x"u8.ToArray()));
+        toTwo.Flush();
+        Assert.Equal(_two.Value, (await inboxOfOne.NextAsync<RaftCommand.Unreachable>()).Member);
+        toTwo.TrySend(new PeerMessage.Ask(2, PeerRpc.Status, "z"u8.ToArray()));
+        toTwo.Flush();
+
+        Assert.Equal(2UL, (await inboxOfTwo.NextAsync<PeerMessage.Ask>()).Id);
     }
 
     [Fact]
