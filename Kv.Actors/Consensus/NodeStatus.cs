@@ -13,6 +13,7 @@ public sealed class NodeStatus
     private long _possibleCommit;
     private long _aloneSince;
     private long _applied;
+    private long _servedBefore = -1;
     private long _leaseChanges;
     private long _leaderChanges;
     private long _ticked;
@@ -80,6 +81,17 @@ public sealed class NodeStatus
     {
         get => (ulong)Volatile.Read(ref _aloneSince);
         set => Volatile.Write(ref _aloneSince, unchecked((long)value));
+    }
+
+    /// <summary>An index beyond which no earlier run of this member has served a write; null while none is known.</summary>
+    /// <remarks>
+    /// A member serves writes before its disk has them or their commit, so its log does not show this index. It comes from the record of a graceful stop,
+    /// or from a proposal or linearizable read of this run.
+    /// </remarks>
+    internal ulong? ServedBefore
+    {
+        get => Volatile.Read(ref _servedBefore) is >= 0 and var index ? (ulong)index : null;
+        set => Volatile.Write(ref _servedBefore, (long?)value ?? -1);
     }
 
     /// <summary>Highest index applied and published.</summary>

@@ -131,6 +131,7 @@ internal sealed partial class RaftActor
         NoticeRole();
         SaveDueCheckpoint();
         Drain(urgent: true);
+        EndStop();
     }
 
     private void ApplyCommitted(LogSlice committed)
@@ -190,7 +191,7 @@ internal sealed partial class RaftActor
     /// <summary>Whether the next write waits for more entries: see <see cref="GroupCommit"/>.</summary>
     private bool WaitsForGroup()
     {
-        if (!_group.IsExpecting)
+        if (!_group.IsExpecting || _stop is not null)
         {
             return false;
         }

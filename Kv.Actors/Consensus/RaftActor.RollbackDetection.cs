@@ -68,6 +68,7 @@ internal sealed partial class RaftActor
         if (_rollbackDetector.IsInDoubt && !wasInDoubt)
         {
             _core.StepDown();
+            _setup.Member.Status.ServedBefore = null;
         }
 
         ShowLeftOut();

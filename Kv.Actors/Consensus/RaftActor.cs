@@ -100,6 +100,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         Command<IncarnationsSaved>(Saved);
         Command<RaftCommand.Checkpoint>(RequestCheckpoint);
         Command<RaftCommand.Sweep>(_ => Sweep());
+        Command<RaftCommand.Stop>(BeginStop);
         Command<SaveSnapshotSuccess>(saved => CheckpointSaved(saved.Metadata));
         Command<SaveSnapshotFailure>(failed => CheckpointFailed(failed.Cause));
         Command<CheckpointRoom.Shortage>(CheckpointLacksRoom);

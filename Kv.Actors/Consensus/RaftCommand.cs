@@ -90,6 +90,9 @@ internal abstract record RaftCommand
     /// <summary>Write a checkpoint now, regardless of the policy; the promise completes when it is on disk.</summary>
     public sealed record Checkpoint(TaskCompletionSource Done) : RaftCommand;
 
+    /// <summary>Write the log and the commit index, and take no more input. The promise then gets the last record of this incarnation.</summary>
+    public sealed record Stop(TaskCompletionSource<IncarnationRecord> Done) : RaftCommand;
+
     /// <summary>This member now has its first subscriber to changes.</summary>
     public sealed record Followed : RaftCommand
     {

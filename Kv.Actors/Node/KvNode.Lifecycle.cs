@@ -2,6 +2,7 @@ using Akka.Actor;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Dispatch;
 using Kv.Actors.Model;
+using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 using Kv.Persistence.Plugins;
 
@@ -12,6 +13,9 @@ public sealed partial class KvNode
 {
     /// <summary>The time for which a stop waits for a running checkpoint. The disk may hang, and the log has all of its data.</summary>
     private static readonly TimeSpan _checkpointWait = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time for which a stop waits for each of its last two writes. Without them, the next start is like one after a crash.</summary>
+    private static readonly TimeSpan _lastWriteWait = TimeSpan.FromSeconds(2);
 
     /// <summary>Starts the features, and begins to answer other members' calls.</summary>
     internal void Start()
@@ -53,6 +57,7 @@ public sealed partial class KvNode
             return error;
         }
 
+        Status.ServedBefore = PublishedState.Current.AppliedIndex;     // its entry follows all that were committed before this run
         if (Settings.ForceNewCluster)
         {
             ForcedCluster.Done(_setup.Host.Disk, Settings);
@@ -85,8 +90,14 @@ public sealed partial class KvNode
             await TransferLeadershipOnShutdownAsync().ConfigureAwait(false);
         }
 
+        var wasRunning = !_stopping.IsCancellationRequested;
         Refuse();
         haveEnded = haveEnded || await _extensions.StopExtensionsAsync(isLast: true).ConfigureAwait(false);
+        if (wasRunning)
+        {
+            await RecordStopAsync().ConfigureAwait(false);
+        }
+
         if (_ownsSystem && haveEnded)
         {
             await System.Terminate().ConfigureAwait(false);
@@ -113,6 +124,27 @@ public sealed partial class KvNode
         _setup.Ended.TrySetResult(reason);
         System.Stop(_parts.Actors.Raft);
         System.Stop(_parts.Actors.Store);
+    }
+
+    /// <summary>Writes the commit index, and then records that the log has every write that this member has served.</summary>
+    /// <remarks>The only voter needs no record: its next start commits the whole log.</remarks>
+    private async Task RecordStopAsync()
+    {
+        if (Ended.IsCompleted || _setup.Host.IsCopy || !Status.HasReplayed || Status.Raft.IsSoleVoter)
+        {
+            return;
+        }
+
+        var clock = _setup.Shared.Clock;
+        var stopped = Executor.Promise<IncarnationRecord>();
+        Actors.Raft.Tell(new RaftCommand.Stop(stopped), ActorRefs.NoSender);
+        Task written = Task.WhenAny(stopped.Task, Ended);
+        await written.WaitAsync(_lastWriteWait, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (stopped.Task.IsCompleted)
+        {
+            var record = await stopped.Task.ConfigureAwait(false);
+            await _setup.IncarnationFile.SaveAsync(record).WaitAsync(_lastWriteWait, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>Unlocks the data directory when a checkpoint has ended, which would otherwise write and delete files beside the next node.</summary>

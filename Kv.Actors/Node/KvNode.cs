@@ -338,12 +338,43 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <param name="cancel">Ends the wait.</param>
     /// <param name="root">Returns the state when it is this caller's turn; null for the current one.</param>
     /// <exception cref="OperationCanceledException">The caller gave up, or the node stopped.</exception>
+    /// <exception cref="IOException">The state may lack writes that this member served before a crash, and no leader confirms it.</exception>
     public async Task<Stream> OpenSnapshotAsync(CancellationToken cancel, Func<StoreRoot>? root = null)
     {
         root ??= () => PublishedState.Current;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, _stopping.Token);
+        if (!await HasServedWritesAsync(either.Token).ConfigureAwait(false))
+        {
+            either.Token.ThrowIfCancellationRequested();
+            throw new IncompleteStateException();
+        }
+
         // A cluster that is restored from this snapshot must accept writes.
         return await _snapshots.OpenAsync(() => root() with { Takeover = TakeoverState.None }, either.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits until the published state has every write that an earlier run has served; false if that cannot be established.</summary>
+    private async Task<bool> HasServedWritesAsync(CancellationToken cancel)
+    {
+        if (Status.ServedBefore is { } served)
+        {
+            Task replayed = PublishedState.WaitForAsync(served).AsTask();
+            await replayed.WaitAsync(Settings.RequestTimeout, _setup.Shared.Clock, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return replayed.IsCompleted;
+        }
+
+        if (Status.Raft is { HasLeader: false, IsSoleVoter: false })
+        {
+            return false;
+        }
+
+        var read = await Reads.LinearizableAsync(cancel).ConfigureAwait(false);
+        if (read.Ok)
+        {
+            Status.ServedBefore = read.Value.AppliedIndex;
+        }
+
+        return read.Ok;
     }
 
     /// <summary>

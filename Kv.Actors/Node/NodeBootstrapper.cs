@@ -185,6 +185,7 @@ internal sealed class NodeBootstrapper
             Checkpoints = checkpoints,
             AppliedLog = _backupStore is null ? null : new AppliedLog(settings.ContinuousBackup.BufferBytes),
         };
+        member.Status.ServedBefore = _host.IsCopy ? 0 : started.IncarnationFile.PreviousStop;      // a copy gives whatever its log has
         member.Status.WaitForData(
             () => member.Status.HasReplayed && LineageAgreement.IsCurrent(member.PublishedState.Current, member.Status.Lineage, identity.Member));
         var refusalLog = Logging.GetLogger(system, nameof(Refusals));

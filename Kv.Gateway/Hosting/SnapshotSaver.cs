@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using Kv.Actors.Bootstrap;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Snapshots;
@@ -14,6 +15,10 @@ internal static class SnapshotSaver
 {
     /// <summary>The exit code if a snapshot was saved, but lacks damaged values.</summary>
     private const int SalvagedExitCode = 3;
+
+    private const string CrashWarning =
+        "warning: this member has no record of a graceful stop. The snapshot has its whole log, as kvactors recover would, "
+        + "but the last writes that it served may be only on the other members' disks";
 
     /// <summary>Saves the snapshot and reports the result.</summary>
     /// <param name="options">The member's directories.</param>
@@ -64,7 +69,14 @@ internal static class SnapshotSaver
 
         var saved = string.Create(
             CultureInfo.InvariantCulture, $"saved {options.DataDir} to {file}: revision {root.Kv.CurrentRevision}, {root.Kv.Stats.Keys} keys");
-        return (saved, 0);
+        return (MayLackServedWrites(options, node) ? $"{CrashWarning}\n{saved}" : saved, 0);
+    }
+
+    /// <summary>Whether the member may have served writes that were only on the other members' disks.</summary>
+    private static bool MayLackServedWrites(KvServerOptions options, KvNode node)
+    {
+        var hasOtherVoters = node.PublishedState.Current.ConfState.AllVoters.Any(voter => voter != node.Status.Self.Value);
+        return hasOtherVoters && !IncarnationFile.HasGracefulStop(PhysicalDisk.Instance, options.DataDir);
     }
 
     private static async Task<string> SalvageAsync(KvServerOptions options, StoreRoot root, string file)

@@ -52,7 +52,8 @@ internal sealed class BackupActor : HandlerActor, IWithTimers
     private void Begin()
     {
         var raft = _member.Status.Raft;
-        if (!raft.HasLeader || !_member.HasCurrentData)
+        var hasServedWrites = _member.Status.ServedBefore <= _member.PublishedState.Current.AppliedIndex;
+        if (!raft.HasLeader || !_member.HasCurrentData || !hasServedWrites)
         {
             PollLater();                                       // its data may be stale or missing, as on a member that has just joined
             return;

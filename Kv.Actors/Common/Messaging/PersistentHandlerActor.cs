@@ -15,6 +15,9 @@ internal abstract class PersistentHandlerActor : UntypedPersistentActor
     /// <summary>Adds a handler for recovered events and snapshots. Handlers are tried in the order in which they were added.</summary>
     protected void Recover<T>(Action<T> handle) => _recovered.Add(handle);
 
+    /// <summary>Drops all further commands. The handlers of writes in progress still run.</summary>
+    protected void IgnoreCommands() => Become(static _ => { });
+
     /// <inheritdoc/>
     protected sealed override void OnCommand(object message) => Handle(_commands, message);
 

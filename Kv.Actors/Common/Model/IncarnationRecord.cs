@@ -68,6 +68,11 @@ public sealed record IncarnationRecord(
     /// </summary>
     public ulong LossyTerm { get; init; }
 
+    /// <summary>
+    /// After a graceful stop, the commit index in the log, beyond which the member has never served a write; otherwise 0. The next incarnation drops it.
+    /// </summary>
+    internal ulong StoppedAt { get; init; }
+
     /// <summary>The current incarnation; higher than the one before, whatever the clock says.</summary>
     public Incarnation Current => new(Incarnations[^1]);
 
@@ -128,7 +133,7 @@ public sealed record IncarnationRecord(
     /// <summary>Whether both records are equal.</summary>
     public bool Equals(IncarnationRecord? other) =>
         other is not null && DirectoryMadeAt == other.DirectoryMadeAt && LogIncarnation == other.LogIncarnation
-            && LogFile == other.LogFile && Doubt == other.Doubt
+            && LogFile == other.LogFile && Doubt == other.Doubt && StoppedAt == other.StoppedAt
         && LeastLogForVote == other.LeastLogForVote && LossyTerm == other.LossyTerm && Incarnations.AsSpan().SequenceEqual(other.Incarnations.AsSpan())
         && Peers.Count == other.Peers.Count
         && Peers.All(peer => other.Peers.TryGetValue(peer.Key, out var incarnations) && incarnations.AsSpan().SequenceEqual(peer.Value.AsSpan()));

@@ -9,10 +9,10 @@ namespace Kv.Actors.Membership;
 /// <summary>Converts an <see cref="IncarnationRecord"/> to the JSON of its file and back.</summary>
 /// <remarks><code>
 ///  {"file":[1765990512123456789,0],"runs":[1765990512000,1765990513000],"directory":639015873130000000,"log":1765990513000,"log-file":[1765990512123450000,0],
-///   "doubt":"…","least-log-for-vote":[3,120],"lossy-term":4,"peers":{"8211f1d0f64f3269":[1765990500000]}}
+///   "doubt":"…","least-log-for-vote":[3,120],"lossy-term":4,"stopped-at":131,"peers":{"8211f1d0f64f3269":[1765990500000]}}
 /// </code>
 /// <c>file</c> identifies the file that the record was written to, and <c>log-file</c> the file next to the log, each by creation time and inode. Earlier
-/// releases omit both fields.
+/// releases omit both fields. Those up to 0.4.0 ignore <c>stopped-at</c>, and drop it when they start.
 /// </remarks>
 public static class IncarnationRecordJson
 {
@@ -45,6 +45,11 @@ public static class IncarnationRecordJson
             if (record.LossyTerm > 0)
             {
                 json.WriteNumber("lossy-term", record.LossyTerm);
+            }
+
+            if (record.StoppedAt > 0)
+            {
+                json.WriteNumber("stopped-at", record.StoppedAt);
             }
 
             json.WriteStartObject("peers");
@@ -89,6 +94,7 @@ public static class IncarnationRecordJson
             LogIncarnation = NumberOrZero(read, "log", "run number"),
             LogFile = Identity(read, "log-file"),
             LossyTerm = NumberOrZero(read, "lossy-term", "term"),
+            StoppedAt = NumberOrZero(read, "stopped-at", "index"),
             LeastLogForVote = MemberJson.Field(read, "least-log-for-vote", JsonValueKind.Array) is { } least ? Position(least) : default,
         };
     }

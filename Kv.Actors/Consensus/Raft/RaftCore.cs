@@ -80,7 +80,12 @@ public sealed partial class RaftCore
     /// Whether the hard state must be written. The commit index is only a hint, except where it decides the membership: removed members leave once they learn
     /// of the commit, and nodes that lost that commit in a power failure would count them as members forever.
     /// </summary>
-    private bool MustWriteHardState => Term != _written.Term || Vote != _written.Vote || _log.FirstCommittedConfChange(_written.Commit) > 0;
+    private bool MustWriteHardState =>
+        Term != _written.Term || Vote != _written.Vote || _log.FirstCommittedConfChange(_written.Commit) > 0
+        || (WritesEveryCommit && _log.Committed > _written.Commit);
+
+    /// <summary>Whether a new commit index is written even without entries. A node that stops sets this, so that its next start applies as much.</summary>
+    internal bool WritesEveryCommit { get; set; }
 
     /// <summary>The commit index that may be sent to other nodes. It excludes a membership change until this node has made its commit durable.</summary>
     private ulong SendableCommit => _log.FirstCommittedConfChange(_durable.Commit) is > 0 and var change ? change - 1 : _log.Committed;

@@ -33,6 +33,13 @@ internal sealed class IncarnationFile : IDisposable
     /// <summary>Whether the file system can distinguish a directory from a copy of its files.</summary>
     public bool NoticesCopies { get; }
 
+    /// <summary>The previous incarnation's <see cref="IncarnationRecord.StoppedAt"/>; null if it has none, or the directory may be an old copy.</summary>
+    public ulong? PreviousStop { get; private init; }
+
+    /// <summary>Whether the last run in a stopped member's directory has left every write that the member has served in its log.</summary>
+    public static bool HasGracefulStop(IDisk disk, string dataDir) =>
+        Read(disk, DataLayout.PathOf(dataDir, DataLayout.Incarnations), out _) is { StoppedAt: > 0 };
+
     /// <summary>Begins an incarnation: reads the previous record and writes the new one, which is durable when this returns.</summary>
     /// <param name="directory">The data directory, open.</param>
     /// <param name="isFirst">The member has no identity yet.</param>
@@ -52,7 +59,8 @@ internal sealed class IncarnationFile : IDisposable
         SmallFile.Write(disk, besideLog, Encoding.ASCII.GetBytes(record.Current.Value.ToString(CultureInfo.InvariantCulture)));
         record = record with { LogIncarnation = record.Current.Value, LogFile = IdentityOf(disk, besideLog) };
         SmallFile.Write(disk, path, record.ToJson);
-        return new IncarnationFile(disk, path, executor);
+        var continuesStop = !isFirst && record.Doubt is null && previous is { StoppedAt: > 0 };
+        return new IncarnationFile(disk, path, executor) { PreviousStop = continuesStop ? previous!.StoppedAt : null };
     }
 
     /// <summary>Whether another program has opened the file since the last call, so that the directory may have been copied.</summary>

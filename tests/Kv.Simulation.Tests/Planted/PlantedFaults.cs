@@ -7,6 +7,7 @@ using Kv.Actors.Protos.Internal;
 using Kv.Actors.Raft;
 using Kv.Actors.Watch;
 using Kv.Persistence.Bolt;
+using Kv.Simulation.Checkers;
 using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.Planted;
@@ -53,6 +54,8 @@ internal static class PlantedFaults
             Cluster(FaultKinds.Members | FaultKinds.Network, AppliesChangesEarly), 2),
         new("a snapshot is made of two states", "snapshots have the keys of the one taken before, and the rest of now",
             Cluster(FaultKinds.None, MixesSnapshots), 1),
+        new("a restarted member's snapshot lacks writes that it has served", "members are told that their earlier runs have served nothing",
+            Cluster(Rough, TrustsRestartedState), 4) { Rule = InvariantChecker.OldSnapshotRule },
         new("a member votes though its disk is an old copy", "handshakes on their way do not say what their sender knows of the receiver's past",
             SimPlan.Accidents with { Plant = static world => world.Rewrite = HidesThePast }, 115),
         new("a copy of a data directory passes for the disk itself", "a simulated disk that does not tell a file from its copies",
@@ -224,6 +227,12 @@ internal static class PlantedFaults
             return Task.FromResult<Stream>(file);
         };
     }
+
+    private static void TrustsRestartedState(SimWorld world) => world.OpenSnapshot = static node =>
+    {
+        node.Status.ServedBefore = 0;
+        return node.OpenSnapshotAsync(CancellationToken.None);
+    };
 
     private static void AppliesChangesEarly(SimWorld world)
     {

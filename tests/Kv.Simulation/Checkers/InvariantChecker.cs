@@ -15,6 +15,9 @@ namespace Kv.Simulation.Checkers;
 /// </remarks>
 internal sealed class InvariantChecker
 {
+    /// <summary>The start of the message about a snapshot that lacks a write which its member has served.</summary>
+    public const string OldSnapshotRule = "old snapshot";
+
     private readonly RaftInvariants _raft = new();
     private readonly DurabilityChecker _durability;
     private readonly DataLossChecker _loss = new();
@@ -25,6 +28,7 @@ internal sealed class InvariantChecker
     private int _lostEnds;
     private ViolationException? _wrong;
     private readonly Dictionary<int, (SimProcess Process, StoreRoot Root)> _seen = [];
+    private readonly Dictionary<(int Machine, ulong Member), ulong> _served = [];      // the highest index that any run has published
     private readonly Dictionary<ulong, (long Revision, uint Hash, ConfState Conf, int Machine)> _states = [];
 
     public InvariantChecker() => _durability = new DurabilityChecker((index, term) => index <= _raft.Committed && _raft.CommittedAt(index).Term == term);
@@ -56,10 +60,18 @@ internal sealed class InvariantChecker
         _loss.Forgot(member, kept);
         _durability.Lost(member);
         _majority.Lost(member);
+        ForgetServed(member);
     }
 
     /// <summary>Records that the volume of a member that was scaled away is deleted. Its successor may take its id from an outdated member list.</summary>
-    public void Discarded(ulong member) => _durability.Lost(member);
+    public void Discarded(ulong member)
+    {
+        _durability.Lost(member);
+        ForgetServed(member);
+    }
+
+    /// <summary>Returns the highest index that a member has served on a machine, in any run since its disk last lost data.</summary>
+    public ulong ServedBy(SimMachine machine, ulong member) => _served.GetValueOrDefault((machine.Number, member));
 
     /// <summary>Records a violation that was found within a member's turn. It is thrown at the next check.</summary>
     public void Found(ViolationException? violation) => _wrong ??= violation;
@@ -154,8 +166,9 @@ internal sealed class InvariantChecker
     }
 
     /// <summary>Checks a client's snapshot: it must be a valid file, with the state that the members had at its index.</summary>
+    /// <param name="served"><see cref="ServedBy"/> at the time of the request. The snapshot must not be older.</param>
     /// <returns>Its index and revision, for display.</returns>
-    public string Snapshot(string whose, byte[] file)
+    public string Snapshot(string whose, byte[] file, ulong served)
     {
         using var reader = new BoltReader(BoltSource.From(file));
         if (BoltCheck.Check(reader) is { Count: > 0 } wrong)
@@ -166,6 +179,11 @@ internal sealed class InvariantChecker
         var store = new MvccStore();
         var metadata = EtcdSchema.Read(new BoltBucketSource(reader), store);
         var what = $"index {metadata.ConsistentIndex} revision {store.Root.CurrentRevision}";
+        if (_lostEnds == 0 && metadata.ConsistentIndex < served)
+        {
+            throw new ViolationException($"{OldSnapshotRule}: {whose} has {what}, but that member has served index {served}");
+        }
+
         var members = EtcdMetadataMapper.MembersOf(metadata);
         if (metadata.ConsistentIndex == 0 && store.Root.CurrentRevision == 1 && members.Count == 0)
         {
@@ -189,6 +207,14 @@ internal sealed class InvariantChecker
         }
 
         return what;
+    }
+
+    private void ForgetServed(ulong member)
+    {
+        foreach (var key in _served.Keys.Where(key => key.Member == member).ToList())
+        {
+            _served.Remove(key);
+        }
     }
 
     /// <summary>Checks Raft's rules. If a leader breaks them because a majority lost entries or votes, its log becomes the reference.</summary>
@@ -416,6 +442,7 @@ internal sealed class InvariantChecker
             return;
         }
 
+        _served[(machine.Number, process.Self.Value)] = Math.Max(ServedBy(machine, process.Self.Value), root.AppliedIndex);
         Changes.Take(root.Kv);
         var hash = StateOf.Root(root, readsFiles: machine.DamagedFiles.Count == 0);
         if (!_states.TryAdd(root.AppliedIndex, (root.Kv.CurrentRevision, hash, root.ConfState, machine.Number)))

@@ -170,6 +170,10 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
                     ? root
                     : throw ErrorMap.Exception(KvError.TakeoverCopying)).ConfigureAwait(false);
         }
+        catch (IncompleteStateException incomplete)
+        {
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, incomplete.Message));     // clients would retry UNAVAILABLE, and hide the reason
+        }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             throw ErrorMap.Exception(KvError.Stopped);
