@@ -21,6 +21,9 @@ internal abstract record NodeSupervisorCommand
         public static readonly LostData Instance = new();
     }
 
+    /// <summary>This member has bootstrapped an empty cluster, and an etcd answers at the peer URL of another initial member.</summary>
+    public sealed record BesideEtcd(string Url) : NodeSupervisorCommand;
+
     /// <summary>A majority of the members has committed different entries than this member at the same indexes, so it cannot take part.</summary>
     /// <param name="Reason">Names those members, and where the histories diverge.</param>
     public sealed record OtherHistory(string Reason) : NodeSupervisorCommand;

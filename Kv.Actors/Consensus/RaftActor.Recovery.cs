@@ -144,6 +144,22 @@ internal sealed partial class RaftActor
         Drain();
     }
 
+    /// <summary>Ends a member that has bootstrapped beside an etcd, unless a client has written to its cluster.</summary>
+    private void AbandonBootstrap(RaftCommand.EtcdFound etcd)
+    {
+        var root = _setup.Member.PublishedState.Current;
+        var lineage = _setup.Member.Status.Lineage;
+        var other = root.Members.All.FirstOrDefault(member => member.PeerUrls.Contains(etcd.Url));
+        var isInitialMember = other is not null && !InitialCluster.IsBootstrapped(other) && _setup.Bootstrap.Any(initial => initial.Id == other.Id.Value);
+        var awaitsData = !lineage.IsPending && _core.Log.LastTerm <= 1;        // a late member of a running cluster
+        var isEmpty = root.HasNoClientData && root.AppliedIndex == _core.Log.LastIndex;
+        if (isInitialMember && lineage.Origin == LineageOrigin.Bootstrap && isEmpty && !awaitsData)
+        {
+            IgnoreCommands();                                  // its log is discarded, so it must acknowledge nothing more
+            Context.Parent.Tell(new NodeSupervisorCommand.BesideEtcd(etcd.Url));
+        }
+    }
+
     private void ForceAlone()
     {
         // A member with a new id gets its URLs last, because its old record or its successor still has them.

@@ -83,6 +83,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             _core.ReportEnded(gone.Member);
             Drain(urgent: true);
         });
+        Command<RaftCommand.EtcdFound>(AbandonBootstrap);
         Command<RaftCommand.SnapshotReported>(report =>
         {
             _core.ReportSnapshot(report.Member, report.Delivered);

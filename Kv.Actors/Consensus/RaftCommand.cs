@@ -52,6 +52,9 @@ internal abstract record RaftCommand
     /// <summary>A member's process has ended: it closed its connections and accepts no new ones.</summary>
     public sealed record Ended(ulong Member) : RaftCommand;
 
+    /// <summary>An etcd answers at another member's peer URL.</summary>
+    public sealed record EtcdFound(string Url) : RaftCommand;
+
     /// <summary>The transport delivered a snapshot, or gave up.</summary>
     public sealed record SnapshotReported(ulong Member, bool Delivered) : RaftCommand;
 

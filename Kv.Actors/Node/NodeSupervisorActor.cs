@@ -62,7 +62,8 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
 
         Receive<Terminated>(PartEnded);
         Receive<NodeSupervisorCommand.SelfRemoved>(_ => ScheduleStop());
-        Receive<NodeSupervisorCommand.LostData>(_ => EndWithoutData());
+        Receive<NodeSupervisorCommand.LostData>(_ => EndMistakenBootstrap(NodeExitReason.LostData(_setup.Identity.Member, _setup.Settings)));
+        Receive<NodeSupervisorCommand.BesideEtcd>(etcd => EndMistakenBootstrap(new NodeExitReason(StartMessages.BesideEtcd(etcd.Url))));
         Receive<NodeSupervisorCommand.OtherHistory>(other =>
             _setup.Ended.TrySetResult(NodeExitReason.OtherHistory(other.Reason, _setup.Identity.Member, _setup.Settings)));
         Receive<NodeSupervisorCommand.OtherLineage>(met => EndSplit(met.Other));
@@ -245,8 +246,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         }
 
         var (settings, own, root) = (_setup.Settings, _setup.Member.Status.Lineage, _setup.Member.PublishedState.Current);
-        var isRepaired = settings.ManagesMembers && own.Origin == LineageOrigin.Bootstrap
-            && root is { Kv.CurrentRevision: 1, Leases.Count: 0, Auth.Users.Count: 0 };
+        var isRepaired = settings.ManagesMembers && own.Origin == LineageOrigin.Bootstrap && root.HasNoClientData;
         var reason = isRepaired
             ? $"{settings.Name} has bootstrapped an empty cluster, but member {other.Self.Label} has the data of an earlier one. No key was written here"
             : SplitMarker.Reason(own, other, settings);
@@ -271,8 +271,8 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Stops a member that bootstrapped because no other member answered, but has served before. Its next start waits longer.</summary>
-    private void EndWithoutData()
+    /// <summary>Stops a member that bootstrapped because no other member answered, and should not have. Its next start waits longer.</summary>
+    private void EndMistakenBootstrap(NodeExitReason reason)
     {
         try
         {
@@ -283,7 +283,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             _log.Warning("failed to record that this member has lost its data; the next start detects it again: {0}", failure.Message);
         }
 
-        _setup.Ended.TrySetResult(NodeExitReason.LostData(_setup.Identity.Member, _setup.Settings));
+        _setup.Ended.TrySetResult(reason);
     }
 
     private IActorRef StartPeers()

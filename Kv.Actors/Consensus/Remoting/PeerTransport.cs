@@ -217,6 +217,11 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         {
             return await _network.ConnectAsync(url, head, either.Token).ConfigureAwait(false);
         }
+        catch (EtcdPeerException)
+        {
+            Endpoint.Tell(new RaftCommand.EtcdFound(url), ActorRefs.NoSender);
+            throw;
+        }
         catch (IOException refused) when (RunningMember.In(refused.Message) is { } other && other.Member == self)
         {
             Endpoint.Tell(new PeerCommand.Refused(to, other), ActorRefs.NoSender);

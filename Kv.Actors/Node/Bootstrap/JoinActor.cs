@@ -3,6 +3,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Messaging;
 using Kv.Actors.Peers;
 using Kv.Actors.Remoting;
+using Kv.Actors.Replication;
 
 namespace Kv.Actors.Bootstrap;
 
@@ -19,6 +20,12 @@ internal sealed record JoinActorSetup(
 {
     /// <summary>Maximum number of additional members that are asked because they ping this one.</summary>
     public int MaxCallers { get; init; }
+
+    /// <summary>Gets the answers, and ends the wait if it refuses the start; null if an etcd counts as a silent member.</summary>
+    public EtcdGuard? Etcd { get; init; }
+
+    /// <summary>Time that a running cluster has to answer after an etcd has.</summary>
+    public TimeSpan EtcdGrace { get; init; }
 }
 
 /// <summary>Asks the members of a cluster for the member list, on behalf of a joining member that does not know its own id yet.</summary>
@@ -45,6 +52,8 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
         setup.Transport.DeliverTo(Self);
         Receive<Ask>(_ => AskAll());
         Receive<PeerMessage>(Handle);
+        Receive<RaftCommand.EtcdFound>(NoteEtcd);
+        Receive<EtcdGraceOver>(_ => EndIfRefused());
     }
 
     /// <inheritdoc/>
@@ -77,6 +86,11 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
             return;
         }
 
+        if (answer is not null)
+        {
+            _setup.Etcd?.Note(answer);
+        }
+
         if (message is PeerMessage.Ping { PeerUrls: [_, ..] urls } && _others.Count < _setup.Others.Count + _setup.MaxCallers
             && !_others.Exists(other => other.Member.IsAt(urls)))
         {
@@ -87,6 +101,23 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
         if (_setup.IsEnough(message))
         {
             _setup.Answered.TrySetResult(answer);
+        }
+    }
+
+    private void NoteEtcd(RaftCommand.EtcdFound found)
+    {
+        _setup.Etcd?.NoteEtcd(found.Url);
+        if (!Timers.IsTimerActive(EtcdGraceOver.Instance))
+        {
+            Timers.StartSingleTimer(EtcdGraceOver.Instance, EtcdGraceOver.Instance, _setup.EtcdGrace);
+        }
+    }
+
+    private void EndIfRefused()
+    {
+        if (_setup.Etcd is { Refuses: true })
+        {
+            _setup.Answered.TrySetResult(null);
         }
     }
 
@@ -108,5 +139,10 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
     private sealed record Ask
     {
         public static readonly Ask Instance = new();
+    }
+
+    private sealed record EtcdGraceOver
+    {
+        public static readonly EtcdGraceOver Instance = new();
     }
 }

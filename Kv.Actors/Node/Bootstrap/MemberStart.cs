@@ -144,7 +144,9 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
             ForcedCluster.Done(disk, _settings);               // a flag that was left in place must not act on the data that the member is about to get
         }
 
-        _firstStart = new FirstStartFacts(_settings, Questions(run), host, _log);
+        // A restore brings its own data, and may replace an etcd cluster machine by machine.
+        var etcd = _settings.RestoreFrom.Length == 0 ? new EtcdGuard() : null;
+        _firstStart = new FirstStartFacts(_settings, Questions(run, etcd), host, _log);
     }
 
     private Outcome Resume(StartPlan.Resume plan)
@@ -296,7 +298,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         }
     }
 
-    private PeerQuestions Questions(Incarnation run) => new(_settings, system, transport, run, host);
+    private PeerQuestions Questions(Incarnation run, EtcdGuard? etcd = null) => new(_settings, system, transport, run, host) { Etcd = etcd };
 
     /// <summary>The member that a plan has produced.</summary>
     /// <param name="Identity">Its identity, which may not name the log yet.</param>

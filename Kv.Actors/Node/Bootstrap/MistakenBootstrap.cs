@@ -5,7 +5,8 @@ using Kv.Persistence.Wal;
 namespace Kv.Actors.Bootstrap;
 
 /// <summary>
-/// The marker file <see cref="DataLayout.MistakenBootstrap"/>: a member bootstrapped, and then learned that it had served before and lost its data.
+/// The marker file <see cref="DataLayout.MistakenBootstrap"/>: a member bootstrapped, and then learned that it had served before and lost its data,
+/// or that another initial member is an etcd.
 /// </summary>
 internal static class MistakenBootstrap
 {

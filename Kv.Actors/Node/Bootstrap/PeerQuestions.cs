@@ -29,6 +29,9 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
     /// <summary>Whether a member that pings this one is asked too.</summary>
     public bool AsksCallers { get; set; } = settings.ManagesMembers;
 
+    /// <summary>Makes a question throw if an etcd answers it; null if an etcd counts as a silent member.</summary>
+    public EtcdGuard? Etcd { get; init; }
+
     /// <summary>The request for the member list, without options.</summary>
     public PeerMessage.MemberListRequest Question => new([.. settings.AdvertisePeerUrls], incarnation.Value);
 
@@ -69,22 +72,27 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
     /// <summary>Repeats a request until a message ends the wait or the timeout expires.</summary>
     /// <param name="isEnough">Whether a message ends the wait. Called for every message, on an actor's thread.</param>
     /// <returns>The member list that ended the wait; null if another kind of message did, or after the timeout.</returns>
+    /// <exception cref="InvalidDataException"><see cref="Etcd"/> refuses the start.</exception>
     public async Task<PeerMessage.MemberListResponse?> AskAsync(PeerMessage.MemberListRequest ask, Predicate<PeerMessage> isEnough, TimeSpan timeout)
     {
         var setup = new JoinActorSetup(
             [.. _others], ask, transport, isEnough, host.Executor.Promise<PeerMessage.MemberListResponse?>(), host.Executor.Promise())
         {
             MaxCallers = AsksCallers ? settings.Peers.MaxUnknownMembers : 0,
+            Etcd = Etcd,
+            EtcdGrace = ListenTime,
         };
         var asking = system.ActorOf(ActorProps.Of(() => new JoinActor(setup)));        // unnamed: Akka frees the previous actor's name only later
         try
         {
             var answer = await setup.Answered.Task.WaitAsync(timeout, host.Clock).ConfigureAwait(false);
+            Etcd?.ThrowIfRefused();
             Add(answer?.Members ?? []);
             return answer;
         }
         catch (TimeoutException)
         {
+            Etcd?.ThrowIfRefused();
             return null;
         }
         finally

@@ -45,6 +45,13 @@ internal static class StartMessages
         "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "
         + string.Join(',', urls) + NotRestored(whyNotRestored);
 
+    /// <summary>The member has no data, and an etcd answers at the peer URL of another initial member.</summary>
+    public static string BesideEtcd(string url) =>
+        $"an etcd answers at {url}, a peer URL of this member's initial cluster. KvActors cannot join an etcd cluster, and does not start an empty one "
+        + "beside it. Keep that etcd and its data. For a takeover, start a separate cluster whose --initial-cluster lists only KvActors members, "
+        + "with --take-over-from=ETCD_CLIENT_URL. If that etcd has lost its majority, first start it with --force-new-cluster. "
+        + "If its data is obsolete, stop it";
+
     /// <summary>The flags of a member that joins do not match the cluster's member list.</summary>
     public static string InvalidPeerUrls(PeerMessage.MemberListResponse answer, string why)
     {

@@ -54,6 +54,9 @@ public sealed record StoreRoot(
     /// <summary>The elections that the applied entries come from.</summary>
     public TermHistory Terms { get; init; } = TermHistory.Empty;
 
+    /// <summary>Whether no key was ever written, and there is no lease or user.</summary>
+    internal bool HasNoClientData => this is { Kv.CurrentRevision: 1, Leases.Count: 0, Auth.Users.Count: 0 };
+
     /// <summary>Index, term, membership and elections of the last entry applied, as Raft names a snapshot of this state.</summary>
     public SnapshotMeta Meta => new(AppliedIndex, AppliedTerm, ConfState) { Terms = Terms };
 

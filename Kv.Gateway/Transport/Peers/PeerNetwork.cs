@@ -24,7 +24,7 @@ namespace Kv.Gateway.Peers;
 /// This server is separate from the client server: it starts before there is a leader, and closes idle connections sooner. Each new connection uses the current
 /// certificates (<see cref="TlsCertificates"/>).
 /// </remarks>
-internal sealed class PeerNetwork : IPeerNetwork
+internal sealed partial class PeerNetwork : IPeerNetwork
 {
     /// <summary>
     /// Timeout for each step of a connection: the handshake, the wait for a request, and its headers. It disconnects an idle non-member within 10 s.
@@ -171,6 +171,7 @@ internal sealed class PeerNetwork : IPeerNetwork
             {
                 var body = await response.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false);
                 VerifyResponse(response, body, checksum, url, head);   // some reasons make this member stop
+                await ThrowIfEtcdAsync(url, response.StatusCode, cancel).ConfigureAwait(false);
                 throw new IOException($"{url}: {(int)response.StatusCode} {Encoding.UTF8.GetString(body).Trim()}");
             }
         }
@@ -306,7 +307,7 @@ internal sealed class PeerNetwork : IPeerNetwork
         }
         catch (InvalidDataException unusable)
         {
-            throw new IOException(unusable.Message);           // no inner exception: the innermost message is logged, and this one names the file
+            throw new PeerTlsException(unusable.Message);      // no inner exception: the innermost message is logged, and this one names the file
         }
 
         string? wrong = null;
@@ -336,7 +337,7 @@ internal sealed class PeerNetwork : IPeerNetwork
                 _rejected.Log(url.HostPort, wrong);
             }
 
-            throw new IOException(wrong ?? refused.GetBaseException().Message);
+            throw new PeerTlsException(wrong ?? refused.GetBaseException().Message);
         }
     }
 
