@@ -65,6 +65,11 @@ public sealed class MemberRecovery
     /// <summary>The other members, each with name, peer URLs and id.</summary>
     public IReadOnlyList<string> OtherLabels => [.. OtherMembers().Select(static member => member.Label).Order(StringComparer.Ordinal)];
 
+    internal KvSettings Settings => _settings;
+
+    /// <summary>The member's stored identity; null if it is missing or damaged.</summary>
+    internal MemberIdentity? Identity => IdentityFile.TryRead(_disk, _settings.DataDir);
+
     /// <summary>Starts a read-only node on a copy of a stopped member's directory. It applies every log entry, committed or not.</summary>
     /// <param name="hocon">Settings that name the copy and no peer URLs to listen on.</param>
     /// <param name="salvagesLog">
@@ -146,6 +151,14 @@ public sealed class MemberRecovery
         var withoutSelf = forced.Where(backup => !backup.Members.All.Any(member => member.IsAt([.. _settings.AdvertisePeerUrls])));
         var others = withoutSelf.SelectMany(static backup => backup.Members.All);
         return others.FirstOrDefault()?.Label;
+    }
+
+    /// <summary>Returns the other members, as the data or the settings know them.</summary>
+    internal IEnumerable<ClusterMember> OtherMembers()
+    {
+        var identity = Identity;
+        var members = _current?.Members.All ?? identity?.Members ?? InitialCluster.CreateMembers(_settings.InitialMembers, _settings.ClusterToken);
+        return members.Where(member => member.Id != identity?.Member && member.Name != _settings.Name);
     }
 
     /// <summary>Reads the backup file that the settings name, and changes nothing.</summary>
@@ -347,11 +360,4 @@ public sealed class MemberRecovery
     }
 
     private DataDirectory Open() => DataDirectory.Open(_disk, _settings.DataDir, _settings.WalDir, isForced: true);
-
-    private IEnumerable<ClusterMember> OtherMembers()
-    {
-        var identity = IdentityFile.TryRead(_disk, _settings.DataDir);
-        var members = _current?.Members.All ?? identity?.Members ?? InitialCluster.CreateMembers(_settings.InitialMembers, _settings.ClusterToken);
-        return members.Where(member => member.Id != identity?.Member && member.Name != _settings.Name);
-    }
 }

@@ -16,6 +16,9 @@ namespace Kv.Actors.Remoting;
 /// </remarks>
 internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncDisposable
 {
+    /// <summary>The reason for refusing a stream of a member of another lineage.</summary>
+    internal const string OtherLineage = "lineage mismatch";
+
     private const int PromptBufferBytes = 4 * 1024, BulkBufferBytes = 64 * 1024;
     private const string OtherMember = "to field mismatch";
 
@@ -141,7 +144,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
 
         if (IsOfOtherLineage(head))
         {
-            return head.Kind == PeerStreamKind.Prompt ? null : "lineage mismatch";         // its pings let the two find out which one must stop
+            return head.Kind == PeerStreamKind.Prompt ? null : OtherLineage;               // its pings let the two find out which one must stop
         }
 
         return self.Value != 0 && head.To.Value != 0 && head.To != self

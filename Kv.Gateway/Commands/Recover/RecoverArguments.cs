@@ -16,17 +16,18 @@ internal sealed record RecoverArguments(IReadOnlyList<string> Flags)
                kvactors recover --put-back[=NUMBER] [flags]
                  Brings back the data that an earlier restore or repair set aside; by default the newest set.
           The member must be stopped. The command first shows what would be lost, and asks for confirmation.
+          It refuses to continue alone or to restore while another member of this member's cluster has a leader.
 
           --restore-from=BACKUP           A file, a directory whose newest backup is used, or the location of a continuous backup.
           --restore-to=TIME|REVISION      The point of a continuous backup: a revision, or a time such as 2026-12-26T14:05:00Z. Default: the latest.
           --restore-members=NAME=URL,...  The members of the restored cluster, with their peer URLs.
           --restore-bump-revision=false   Keeps the revision and the history. Watchers then cannot detect that the revision goes back.
           --backup-key-file=FILE          The keys of an encrypted backup.
-          --yes                           Does not ask for confirmation.
+          --yes                           Does not ask for confirmation. Fails if another member may run but cannot be asked.
 
-        Also give the flags, variables or files that the member starts with, such as --name and --data-dir. See 'kvactors --help'.
+        Also give the flags, variables or files that the member starts with, such as --name, --data-dir and the peer certificates. See 'kvactors --help'.
 
-        Exit codes: 0 complete, 1 failed, declined or invalid settings, 2 wrong command line.
+        Exit codes: 0 complete, 1 failed, refused, declined or invalid settings, 2 wrong command line.
         """;
 
     /// <summary>Value of <see cref="PutBack"/> for the set that was set aside last.</summary>

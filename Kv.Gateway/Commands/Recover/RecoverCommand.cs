@@ -20,6 +20,9 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
     private const string Bumped = "The revision is raised and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
         NotBumped = "Clients cannot detect that the revision goes back: restart all that watch or cache revisions, such as those of Kubernetes.";
 
+    private const string MayHaveLeader =
+        "a member could not be asked, and may have a leader. Stop that member, or give this command the peer certificates that the members use.";
+
     private bool _hasDownloaded;
 
     public static CommandDefinition Definition { get; } = new(
@@ -106,7 +109,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
             - {(recovery.BumpsRevision ? Bumped : NotBumped)}
 
             """).ConfigureAwait(false);
-        if (!await ConfirmAsync().ConfigureAwait(false))
+        if (!await ConfirmLossAsync(recovery).ConfigureAwait(false))
         {
             return false;
         }
@@ -142,7 +145,10 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
             - {(recovery.BumpsRevision ? Bumped : NotBumped)}
 
             """)).ConfigureAwait(false);
-        if (!await ConfirmAsync().ConfigureAwait(false))
+
+        // Without data there are no former peers. The members of the backup may be a production cluster that a drill must not contact.
+        var confirming = state is null ? ConfirmAsync() : ConfirmLossAsync(recovery);
+        if (!await confirming.ConfigureAwait(false))
         {
             return false;
         }
@@ -242,6 +248,56 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
         {
             return (null, $"data that cannot be read ({unreadable.Message})");
         }
+    }
+
+    /// <summary>Asks the former peers whether the cluster is really lost, and then asks for confirmation.</summary>
+    /// <exception cref="InvalidDataException">One of them has a leader; or one could not be asked, and no operator decides.</exception>
+    private async Task<bool> ConfirmLossAsync(MemberRecovery recovery)
+    {
+        await using var peers = new FormerPeers(recovery, TimeProvider.System);
+        var reports = await peers.AskAsync().ConfigureAwait(false);
+        if (reports.Count > 0)
+        {
+            var lines = Lines("    ", reports.Select(static report => report.Text));
+            await output.WriteLineAsync($"The other members, as seen from here:{lines}\n").ConfigureAwait(false);
+        }
+
+        RefuseBesideLeader(recovery, reports);
+        if (reports.Any(static report => report.State == PeerState.Unknown))
+        {
+            if (request.IsConfirmed)
+            {
+                throw new InvalidDataException($"{MayHaveLeader} If you are sure that it has none, run this command without --yes, and answer yes");
+            }
+
+            await output.WriteLineAsync($"WARNING: {MayHaveLeader}").ConfigureAwait(false);
+        }
+
+        if (!await ConfirmAsync().ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        if (!request.IsConfirmed)                              // the question may have been open for long
+        {
+            RefuseBesideLeader(recovery, await peers.AskAsync().ConfigureAwait(false));
+        }
+
+        return true;
+    }
+
+    private static void RefuseBesideLeader(MemberRecovery recovery, IReadOnlyList<PeerReport> reports)
+    {
+        if (reports.FirstOrDefault(static report => report.State == PeerState.HasLeader) is not { } serving)
+        {
+            return;
+        }
+
+        var separate = recovery.Restores ? "restore into an empty data directory" : "start this member on other ports with --force-new-cluster";
+        throw new InvalidDataException(
+            $"{serving.Text}, so the cluster is not lost. A recovery would discard its newer writes, and stop its members. "
+            + "Start this member as usual. If it does not catch up, check that the others can reach its peer URL, or replace it "
+            + $"(etcdctl member remove, then member add). To give up their data, stop all members first. For a separate cluster, {separate}");
     }
 
     private async Task<bool> ConfirmAsync()

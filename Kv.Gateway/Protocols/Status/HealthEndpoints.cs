@@ -13,6 +13,9 @@ namespace Kv.Gateway.Http;
 /// <summary>Serves <c>/health</c>, <c>/livez</c> and <c>/readyz</c> with etcd's bodies, headers and methods. None needs a token.</summary>
 public sealed class HealthEndpoints
 {
+    /// <summary>The reason that <c>/health</c> gives without a leader.</summary>
+    internal const string NoLeader = "RAFT NO LEADER";
+
     private readonly INodeProbe _probe;
     private readonly NodeMetrics _metrics;
     private readonly ILogger _log;
@@ -88,7 +91,7 @@ public sealed class HealthEndpoints
         if (!serializable && !_probe.HasLeader && _probe.DiskStall == TimeSpan.Zero)
         {
             TakeLine().HealthFalseNoLeader();
-            return "RAFT NO LEADER";
+            return NoLeader;
         }
 
         if (await Read(serializable, cancelled) is { } error)

@@ -14,6 +14,9 @@ namespace Kv.Gateway.Http;
 /// <param name="version">Handles <c>/version</c>.</param>
 internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, RequestDelegate version)
 {
+    /// <summary>The response of all pages while the node starts.</summary>
+    public const string Starting = "etcdserver: server is starting\n";
+
     private const string Json = "application/json", Promote = "/members/promote/";
 
     /// <summary>Creates the handler for the pages of a member.</summary>
@@ -42,7 +45,7 @@ internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, Requ
 
         if (node() is not { } started)
         {
-            return TextResponses.Write(context, StatusCodes.Status503ServiceUnavailable, TextResponses.Text, "etcdserver: server is starting\n", noSniff: true);
+            return TextResponses.Write(context, StatusCodes.Status503ServiceUnavailable, TextResponses.Text, Starting, noSniff: true);
         }
 
         return path switch
