@@ -1,5 +1,5 @@
-using System.Buffers;
 using Kv.Actors.Peers;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Remoting;
 
@@ -26,8 +26,16 @@ internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
             return false;
         }
 
-        encoder.Write(destination);
-        return true;
+        try
+        {
+            encoder.Write(destination);
+            return true;
+        }
+        catch
+        {
+            Clear();                                           // the rest of the frame has another user's bytes, and would get a valid checksum
+            throw;
+        }
     }
 
     /// <summary>Reserves space for a message of a known length, which the caller writes into <paramref name="destination"/>.</summary>
@@ -50,7 +58,7 @@ internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
     /// <summary>Adds an empty frame as a keep-alive, which the receiver skips.</summary>
     public void AddEmpty() => ChecksummedFrame.WriteLength(Room(ChecksummedFrame.HeadBytes), 0);
 
-    /// <summary>Takes the bytes to write next; the caller returns their array to the shared pool.</summary>
+    /// <summary>Takes the bytes to write next; the caller returns their array to the <see cref="Pool"/>.</summary>
     public bool TryTake(out ArraySegment<byte> bytes)
     {
         if (!_blocks.TryDequeue(out var block))
@@ -74,7 +82,7 @@ internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
     {
         while (TryTake(out var bytes))
         {
-            ArrayPool<byte>.Shared.Return(bytes.Array!);
+            Pool.Return(bytes.Array!);
         }
     }
 
@@ -82,8 +90,9 @@ internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
     {
         if (_last is null || _last.Array.Length - _last.Count < size)
         {
-            _last = new Block(ArrayPool<byte>.Shared.Rent(Math.Max(size, blockBytes)));
-            _blocks.Enqueue(_last);
+            var block = new Block(Pool.Rent<byte>(Math.Max(size, blockBytes)));
+            _blocks.Enqueue(block);
+            _last = block;
         }
 
         var room = _last.Array.AsSpan(_last.Count, size);

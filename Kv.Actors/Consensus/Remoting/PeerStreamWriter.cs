@@ -1,4 +1,4 @@
-using System.Buffers;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Remoting;
 
@@ -71,7 +71,7 @@ internal sealed class PeerStreamWriter(Stream stream, PeerSendQueue queue, Lock 
                 }
                 finally
                 {
-                    ArrayPool<byte>.Shared.Return(bytes.Array!);
+                    Pool.Return(bytes.Array!);
                 }
             }
 
