@@ -45,10 +45,10 @@ public sealed class StatusTimeTests
     }
 
     [Fact]
-    public async Task A_member_of_the_last_release_is_reported_and_can_be_the_endpoint()
+    public async Task A_member_of_a_release_without_the_command_is_reported_and_can_be_the_endpoint()
     {
         await using var cluster = new ProcessCluster(3);
-        cluster[0].Build = await ReleasedBuild.AssemblyAsync(ReleasedBuild.Latest);
+        cluster[0].Build = await ReleasedBuild.AssemblyAsync(ReleasedBuild.LastWithoutStatus);
         await cluster.LaunchAsync();
 
         foreach (var shell in cluster.Select(static member => new OperatorShell(member)))

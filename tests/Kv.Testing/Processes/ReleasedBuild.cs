@@ -11,8 +11,11 @@ public static class ReleasedBuild
     /// <summary>The commit of the first release.</summary>
     public const string First = "ddbda3be2724770782b931db5d8c25825b437be8";
 
-    /// <summary>The commit of the latest release, 0.3.0.</summary>
-    public const string Latest = "660c98147f10b1e51ae33682a73a31db58b102ff";
+    /// <summary>The commit of the latest release, 0.4.0.</summary>
+    public const string Latest = "bf2c3d163ad9815210b2a621134d3f3afc6cf074";
+
+    /// <summary>The commit of release 0.3.0, the last without <c>kvactors status</c>.</summary>
+    internal const string LastWithoutStatus = "660c98147f10b1e51ae33682a73a31db58b102ff";
 
     /// <summary>The commit of release 0.2.0, the last without tenants.</summary>
     internal const string LastWithoutTenants = "94b935b1b1da96b466cae11f139ff8455280e43b";
