@@ -14,10 +14,10 @@ internal sealed class WatchTable(long maxBytes)
     /// <summary>The name of the table's own limit in metrics and log lines.</summary>
     public const string Limit = "zookeeper-watch-bytes";
 
-    private readonly Dictionary<string, Dictionary<IWatcher, WatchKinds>> _byPath = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, PathWatchers> _byPath = new(StringComparer.Ordinal);
 
     // Recursive watches have their own table, so that an event does not visit the other watches on its ancestors.
-    private readonly Dictionary<string, Dictionary<IWatcher, WatchKinds>> _recursive = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, PathWatchers> _recursive = new(StringComparer.Ordinal);
     private readonly Dictionary<IWatcher, Owned> _byWatcher = [];
     private readonly List<IWatcher> _matched = [];
     private readonly HashSet<IWatcher> _seen = [];
@@ -53,8 +53,8 @@ internal sealed class WatchTable(long maxBytes)
             (owned.Bytes, _bytes, Count) = (owned.Bytes + bytes, _bytes + bytes, Count + 1);
         }
 
-        var watchers = CollectionsMarshal.GetValueRefOrAddDefault(kind == WatchKinds.Recursive ? _recursive : _byPath, path, out _) ??= [];
-        CollectionsMarshal.GetValueRefOrAddDefault(watchers, watcher, out _) |= kind;
+        var watchers = CollectionsMarshal.GetValueRefOrAddDefault(kind == WatchKinds.Recursive ? _recursive : _byPath, path, out _) ??= new PathWatchers();
+        watchers[watcher] |= kind;
         return true;
     }
 
@@ -63,8 +63,8 @@ internal sealed class WatchTable(long maxBytes)
 
     /// <summary>Returns the watches that a watcher has on exactly this path.</summary>
     public WatchKinds Find(IWatcher watcher, string path) =>
-        (_byPath.GetValueOrDefault(path)?.GetValueOrDefault(watcher) ?? WatchKinds.None)
-        | (_recursive.GetValueOrDefault(path)?.GetValueOrDefault(watcher) ?? WatchKinds.None);
+        (_byPath.GetValueOrDefault(path)?[watcher] ?? WatchKinds.None)
+        | (_recursive.GetValueOrDefault(path)?[watcher] ?? WatchKinds.None);
 
     /// <summary>Removes those of the given kinds that a watcher has on a path.</summary>
     public void Remove(IWatcher watcher, string path, WatchKinds kinds)
@@ -106,7 +106,7 @@ internal sealed class WatchTable(long maxBytes)
         };
         if (_byPath.TryGetValue(change.Path, out var watchers))
         {
-            _matched.AddRange(watchers.Where(watch => (watch.Value & (once | WatchKinds.Persistent)) != 0).Select(static watch => watch.Key));
+            _matched.AddRange(watchers.With(once | WatchKinds.Persistent));
             _matched.ForEach(watcher => Remove(watcher, change.Path, once));
         }
 
@@ -137,19 +137,16 @@ internal sealed class WatchTable(long maxBytes)
     private static int BytesOf(string path) => CostOf(path).Bytes;
 
     /// <returns>The watches that are left in that table.</returns>
-    private static WatchKinds Remove(Dictionary<string, Dictionary<IWatcher, WatchKinds>> table, IWatcher watcher, string path, WatchKinds kinds)
+    private static WatchKinds Remove(Dictionary<string, PathWatchers> table, IWatcher watcher, string path, WatchKinds kinds)
     {
-        if (!table.TryGetValue(path, out var watchers) || !watchers.TryGetValue(watcher, out var left))
+        if (!table.TryGetValue(path, out var watchers))
         {
             return WatchKinds.None;
         }
 
-        left &= ~kinds;
-        if (left != WatchKinds.None)
-        {
-            watchers[watcher] = left;
-        }
-        else if (watchers.Remove(watcher) && watchers.Count == 0)
+        var left = watchers[watcher] & ~kinds;
+        watchers[watcher] = left;
+        if (watchers.IsEmpty)
         {
             table.Remove(path);
         }
@@ -166,7 +163,7 @@ internal sealed class WatchTable(long maxBytes)
         {
             if (byPath.TryGetValue(path, out var watchers))
             {
-                _matched.AddRange(watchers.Keys.Where(_seen.Add));
+                _matched.AddRange(watchers.With(WatchKinds.Recursive).Where(_seen.Add));
             }
 
             if (path.Length <= 1)

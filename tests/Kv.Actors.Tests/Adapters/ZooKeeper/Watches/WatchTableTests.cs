@@ -1,6 +1,7 @@
 using Kv.Actors.Adapters.ZooKeeper.Watches;
 using Kv.Actors.Model;
 using Kv.Actors.ZooKeeperTree;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Adapters.ZooKeeper.Watches;
@@ -54,6 +55,45 @@ public sealed class WatchTableTests
         table.Remove(watcher);
         Assert.Equal(0, memory.UsedBytes);
     }
+
+    /// <summary>Otherwise clients can fill the heap while the account still has room.</summary>
+    [Fact]
+    public void Watches_allocate_less_than_they_are_charged_even_while_the_table_grows()
+    {
+        var table = new WatchTable(long.MaxValue);
+
+        var allocated = Allocations.Of(() =>
+        {
+            table = new WatchTable(long.MaxValue);
+            for (var i = 0; i < 85_000; i++)
+            {
+                table.TryAdd(_watcher, $"/{i:D6}", WatchKinds.Data);
+            }
+        });
+
+        Assert.InRange(allocated, 1, table.Bytes);
+    }
+
+    [Fact]
+    public void The_watchers_of_a_path_match_a_dictionary() => Assert.All(TestSeeds.Of(20, 1000), static seed =>
+    {
+        var random = new Random(seed);
+        IWatcher[] all = [new Watcher(), new Watcher(), new Watcher()];
+        WatchKinds[] kinds = [WatchKinds.None, WatchKinds.None, WatchKinds.Data, WatchKinds.Children, WatchKinds.Data | WatchKinds.Children];
+        var model = all.ToDictionary(static watcher => watcher, static _ => WatchKinds.None);
+        var watchers = new PathWatchers();
+        for (var step = 0; step < 100; step++)
+        {
+            var changed = all[random.Next(all.Length)];
+            model[changed] = kinds[random.Next(kinds.Length)];
+            watchers[changed] = model[changed];
+
+            Assert.All(all, watcher => Assert.Equal(model[watcher], watchers[watcher]));
+            Assert.Equal(model.Values.All(static own => own == WatchKinds.None), watchers.IsEmpty);
+            var found = watchers.With(WatchKinds.Data).OrderBy(watcher => Array.IndexOf(all, watcher));
+            Assert.Equal(all.Where(watcher => model[watcher].HasFlag(WatchKinds.Data)), found);
+        }
+    });
 
     private sealed class Watcher : IWatcher
     {
