@@ -10,6 +10,7 @@ using Kv.Actors.Raft;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
 using Kv.Persistence.Checkpoint;
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Io;
 using Kv.Persistence.Journal;
 using Kv.Persistence.Threading;
@@ -177,7 +178,7 @@ public sealed class ValuePlacementTests
         await log.AppendAsync(JournalRecordType.Events, Record([(Key(0), Value(0))]));
         Put(static key => key == 0);
 
-        values.LogReader = static _ => throw new InsufficientMemoryException();
+        values.LogReader = static _ => throw new ArrayRefusedException();
         values.Applied(Store.Root, bytes: 1, isReplay: false, new Here());
         Assert.Empty(_failures);
         Assert.Null(Store.Root.Get(Key(0))!.InFile);
@@ -185,6 +186,20 @@ public sealed class ValuePlacementTests
         values.LogReader = null;
         values.Applied(Store.Root, bytes: 1, isReplay: false, new Here());
         Assert.NotNull(Store.Root.Get(Key(0))!.InFile);
+    }
+
+    [Fact]
+    public async Task Any_other_failed_allocation_in_a_move_stops_the_member()
+    {
+        using var log = WalWriter.Open(_disk, "/wal", Log(200_000));
+        var values = new ValuePlacement(_disk, memoryBytes: 0) { Log = new LoggedValues("/wal", log, "raft"), ReadFailed = _failures.Add };
+        await log.AppendAsync(JournalRecordType.Events, Record([(Key(0), Value(0))]));
+        Put(static key => key == 0);
+
+        values.LogReader = static _ => throw new InsufficientMemoryException();
+        values.Applied(Store.Root, bytes: 1, isReplay: false, new Here());
+
+        Assert.IsType<InsufficientMemoryException>(Assert.Single(_failures));
     }
 
     /// <summary>Regression: the search for one value took time proportional to its length times the log's, and no checkpoint could finish meanwhile.</summary>
