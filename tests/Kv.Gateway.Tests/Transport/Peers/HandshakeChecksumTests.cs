@@ -193,6 +193,8 @@ public sealed partial class HandshakeChecksumTests : IPeerStreamServer, IAsyncLi
         var request = await ReadHeadAsync(socket);
         await socket.SendAsync(Encoding.Latin1.GetBytes(response));
         socket.Shutdown(SocketShutdown.Send);
+        using var ended = new CancellationTokenSource();
+        var answering = AnswerVersionRequestAsync(ended.Token);
         try
         {
             await using var stream = await connecting.WaitAsync(PatientTestKit.Patience);
@@ -202,6 +204,19 @@ public sealed partial class HandshakeChecksumTests : IPeerStreamServer, IAsyncLi
         {
             return (request, failure.Message);
         }
+        finally
+        {
+            await ended.CancelAsync();
+            await answering.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+    }
+
+    /// <summary>After a response that no member gives, the network asks whether the server is an etcd.</summary>
+    private async Task AnswerVersionRequestAsync(CancellationToken ended)
+    {
+        using var socket = await _relay.AcceptSocketAsync(ended);
+        await ReadHeadAsync(socket);
+        await socket.SendAsync("HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8.ToArray(), ended);
     }
 
     /// <summary>Sends the listening network a request, and returns its response. An accepted stream carries the name of its format.</summary>
