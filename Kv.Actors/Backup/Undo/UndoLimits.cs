@@ -44,7 +44,7 @@ internal sealed record UndoLimits(KeyMemoryLimit Memory, long QuotaBytes, long E
     private static long WithSpare(long bytes) => bytes + (bytes / SparePart);
 
     private static string MoreMemory(long keyBytes) =>
-        Invariant($"{Restart} a memory limit of {MemoryBudget.MebibytesForKeys(keyBytes)} MiB, ")
+        Invariant($"{Restart} a memory limit of at least {MemoryBudget.MebibytesForKeys(keyBytes)} MiB, ")
         + Invariant($"and with kv.store.key-memory-bytes = {keyBytes} if that is not auto.");
 
     /// <summary>A member outside the majority does not stop writes, but stops itself when the keys outgrow it.</summary>
