@@ -75,7 +75,9 @@ internal sealed class IncarnationFile : IDisposable
     {
         lock (_lock)
         {
-            _lastSave = SaveAfterAsync(_lastSave, record);
+            // The previous save's caller awaits it and gets its failure. A second await would continue on the thread pool, which a simulation cannot repeat.
+            var begun = _lastSave.ContinueWith(_ => Write(record), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            _lastSave = begun.Unwrap();
             return _lastSave;
         }
     }
@@ -95,11 +97,7 @@ internal sealed class IncarnationFile : IDisposable
         }
     }
 
-    private async Task SaveAfterAsync(Task before, IncarnationRecord record)
-    {
-        await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // its failure was reported to its own caller
-        await _executor.Run("run record", () => SmallFile.Write(_disk, _path, record.ToJson)).ConfigureAwait(false);
-    }
+    private Task Write(IncarnationRecord record) => _executor.Run("run record", () => SmallFile.Write(_disk, _path, record.ToJson));
 
     private static FileIdentity IdentityOf(IDisk disk, string path) => disk.FileExists(path) ? disk.IdentityOf(path) : default;
 
