@@ -5,6 +5,7 @@ using System.Text.Json;
 using Kv.Gateway.Config;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Tls;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Consul.Requests;
 
@@ -252,13 +253,18 @@ internal sealed class ConsulRequest
 
         try
         {
-            var json = ConsulJson.Parse(body.Span);
+            var json = LargeArrays.Allocate(body, static text => ConsulJson.Parse(text.Span));     // it can take many times the size of the text
             BodyFields.Check(this, json);
             return read(json);
         }
         catch (FormatException wrong)
         {
             throw ConsulRefusal.BadRequest($"{failure}: {wrong.Message}");
+        }
+        catch (ArrayRefusedException)
+        {
+            Memory?.ReportRefusal();
+            throw new ConsulRefusal(StatusCodes.Status429TooManyRequests, "not enough memory to decode the request");
         }
         catch (InvalidOperationException)                      // JsonElement throws it for an unpaired surrogate such as \ud800
         {

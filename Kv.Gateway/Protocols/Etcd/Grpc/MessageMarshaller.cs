@@ -45,7 +45,7 @@ internal static class MessageMarshaller
     /// <exception cref="InvalidDataException">A field has an invalid wire type.</exception>
     private static IMessage Parse(MessageParser known, in ReadOnlySequence<byte> bytes)
     {
-        var message = bytes.IsSingleSegment ? known.ParseFrom(bytes) : LargeArrays.Allocate<ReadOnlySequence<byte>, IMessage>(bytes, known.ParseFrom);
+        var message = known.ParseFrom(bytes);
         return message.CalculateSize() == bytes.Length || !RequestComplexity.HasBadWireType(LargeArrays.CopyOf(bytes), message.Descriptor)
             ? message
             : throw new InvalidDataException("a field has a wire type that protobuf does not have");

@@ -30,8 +30,8 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
     public async ValueTask<byte[]?> NextAsync(CancellationToken cancel)
     {
         Hold(0);
-        var message = await ReadAsync(cancel).ConfigureAwait(false);
-        var frame = message is not null ? Frame(message) : isStream ? null : new byte[MessagePrefix.Bytes];
+        var frame = await ReadAsync(cancel).ConfigureAwait(false);
+        frame ??= isStream ? null : new byte[MessagePrefix.Bytes];
         Hold(frame?.Length ?? 0);
         return frame;
     }
@@ -39,8 +39,9 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
     /// <inheritdoc/>
     public void Dispose() => Hold(0);
 
-    private static byte[] Frame(IMessage message)
+    private byte[] Frame(ReadOnlySequence<byte> json)
     {
+        var message = JsonMessageReader.Read(json.IsSingleSegment ? json.FirstSpan : json.ToArray(), type, limits.Messages);
         var frame = new byte[MessagePrefix.Bytes + message.CalculateSize()];
         BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), frame.Length - MessagePrefix.Bytes);
         message.WriteTo(frame.AsSpan(MessagePrefix.Bytes));
@@ -55,8 +56,8 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
         _held = uncovered;
     }
 
-    /// <summary>The next object as a message; null at the end of the body.</summary>
-    private async ValueTask<IMessage?> ReadAsync(CancellationToken cancel)
+    /// <summary>The next object as a message with its prefix; null at the end of the body.</summary>
+    private async ValueTask<byte[]?> ReadAsync(CancellationToken cancel)
     {
         var scanner = new JsonValueScanner();
         var scanned = 0L;
@@ -72,7 +73,7 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
                 {
                     var json = rest.Slice(0, scanned + end);
                     taken = seen = json.End;
-                    return JsonMessageReader.Read(json.IsSingleSegment ? json.FirstSpan : json.ToArray(), type, limits.Messages);
+                    return MessageDecoder.Decode(json, Frame);
                 }
 
                 scanned = rest.Length;

@@ -60,6 +60,20 @@ internal sealed class MessageDecoder : DeserializationContext
         };
     }
 
+    /// <summary>Runs a function that only decodes a request. Some requests take many times their size, so a lack of memory refuses just that one.</summary>
+    /// <exception cref="RpcException">There is no memory for it, or the function has refused it.</exception>
+    public static TResult Decode<TState, TResult>(TState state, Func<TState, TResult> decode)
+    {
+        try
+        {
+            return LargeArrays.Allocate(state, decode);
+        }
+        catch (ArrayRefusedException refused)
+        {
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, "not enough memory to decode the request", refused));
+        }
+    }
+
     /// <summary>Reads a message.</summary>
     /// <param name="marshaller">The marshaller of its type.</param>
     /// <param name="payload">Its bytes, not compressed.</param>
@@ -71,7 +85,7 @@ internal sealed class MessageDecoder : DeserializationContext
         own._payload = payload;
         try
         {
-            return marshaller.ContextualDeserializer(own);
+            return Decode<DeserializationContext, T>(own, marshaller.ContextualDeserializer);
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or InvalidDataException)
         {
@@ -94,7 +108,10 @@ internal sealed class MessageDecoder : DeserializationContext
     /// <param name="payload">Its bytes.</param>
     /// <param name="maxBytes">Largest message that is accepted.</param>
     /// <exception cref="RpcException">The message is too large or damaged.</exception>
-    public static byte[] Unpack(in ReadOnlySequence<byte> payload, int maxBytes)
+    public static byte[] Unpack(in ReadOnlySequence<byte> payload, int maxBytes) =>
+        Decode((Payload: payload, MaxBytes: maxBytes), static packed => Decompress(packed.Payload, packed.MaxBytes));
+
+    private static byte[] Decompress(in ReadOnlySequence<byte> payload, int maxBytes)
     {
         var packed = new MemoryStream(payload.ToArray());
         using var unpacking = new GZipStream(packed, CompressionMode.Decompress);

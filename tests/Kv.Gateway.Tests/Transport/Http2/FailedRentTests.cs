@@ -1,8 +1,10 @@
 using System.Buffers;
 using System.IO.Compression;
+using Grpc.Core;
 using Kv.Gateway.AspNetCore;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
+using Kv.Persistence.GarbageCollection;
 using Kv.Testing.Pools;
 using Microsoft.AspNetCore.Http;
 using Xunit;
@@ -109,7 +111,7 @@ public sealed class FailedRentTests
     }) > 3);
 
     [Fact]
-    public void A_compressed_request_is_whole_or_fails()
+    public void A_compressed_request_is_whole_after_a_second_attempt()
     {
         var packed = new MemoryStream();
         using (var packing = new GZipStream(packed, CompressionLevel.Fastest))
@@ -119,6 +121,23 @@ public sealed class FailedRentTests
 
         var payload = new ReadOnlySequence<byte>(packed.ToArray());
         Assert.Equal(1, PoolCheck.FailEachRent(() => AssertSame(_bytes, MessageDecoder.Unpack(payload, _bytes.Length))));
+    }
+
+    [Fact]
+    public void A_request_that_does_not_fit_is_refused_and_stops_no_member()
+    {
+        var failure = new InsufficientMemoryException();
+        var isUnplanned = false;
+        var marshaller = Marshallers.Create<byte[]>(TestMessages.InPieces.ContextualSerializer, _ =>
+        {
+            isUnplanned |= LargeArrays.IsUnplanned(failure);
+            throw failure;
+        });
+
+        var refusal = Assert.Throws<RpcException>(() => MessageDecoder.Read(marshaller, new ReadOnlySequence<byte>(_bytes), isStream: false));
+
+        Assert.Equal(StatusCode.ResourceExhausted, refusal.StatusCode);
+        Assert.False(isUnplanned);
     }
 
     [Fact]
