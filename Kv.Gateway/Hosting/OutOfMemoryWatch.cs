@@ -59,9 +59,16 @@ internal sealed class OutOfMemoryWatch : IDisposable
         _disposed.Dispose();
     }
 
-    /// <summary>Returns the stack of the exception that <see cref="Inspect"/> sees. The exception itself does not have it yet.</summary>
-    private static StackTrace TakeStack()
+    /// <summary>Returns the stack of the exception that <see cref="Inspect"/> sees.</summary>
+    /// <remarks>An exception that an <c>await</c> throws again has its original stack. A new one has at most its first frame.</remarks>
+    private static StackTrace TakeStack(Exception thrown)
     {
+        var original = new StackTrace(thrown);
+        if (original.FrameCount > 1)
+        {
+            return original;
+        }
+
         var fromInspect = new StackTrace().GetFrames().SkipWhile(static frame => DiagnosticMethodInfo.Create(frame)?.Name != nameof(Inspect));
         return new StackTrace(fromInspect.Skip(1));
     }
@@ -84,7 +91,7 @@ internal sealed class OutOfMemoryWatch : IDisposable
             return;
         }
 
-        var stack = LargeArrays.TryAllocate(0, static _ => TakeStack(), out var taken) ? taken : null;
+        var stack = LargeArrays.TryAllocate(thrown.Exception, static failure => TakeStack(failure), out var taken) ? taken : null;
         if (stack is not null && LargeArrays.TryAllocate(stack, _isUsers, out var isUsers) && isUsers)
         {
             return;

@@ -4,6 +4,8 @@ using Kv.Gateway.Hosting;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Tests.Services;
 using Kv.Persistence.GarbageCollection;
+using Kv.Persistence.Objects;
+using Kv.Persistence.Threading;
 using Kv.Testing.Pools;
 using Xunit;
 
@@ -37,6 +39,18 @@ public sealed class OutOfMemoryWatchTests
     [Fact]
     public void A_failed_allocation_in_an_extension_that_the_member_calls_does_not_stop_it() =>
         Assert.Empty(StopsAfter(FailRentOfMember, extension: typeof(PoolCheck).Assembly.GetName().Name));
+
+    [Fact]
+    public void An_extension_s_failure_that_the_member_awaits_does_not_stop_it() =>
+        Assert.Empty(StopsAfter(AwaitFailureInMember, extension: typeof(OutOfMemoryWatchTests).Assembly.GetName().Name));
+
+    private static void AwaitFailureInMember()
+    {
+        var calls = new ObjectCalls(BackgroundExecutor.Threads, TimeProvider.System, ServiceHost.Patience);
+        var running = calls.RunAsync<int>(
+            "test", static _ => throw new InsufficientMemoryException(), static failure => ObjectFailure.Permanent(failure.Message), CancellationToken.None);
+        running.GetAwaiter().GetResult();
+    }
 
     private static void FailRentOfMember()
     {
