@@ -47,16 +47,16 @@ public sealed class RefusedAllocationTests(ITestOutputHelper output) : IDisposab
         var sorting = WithClientsAsync(server, Sorters, (client, _) => UnlessRefusedAsync(Sorts, _ => SortAsync(client)));
         await WithClientsAsync(server, Readers, async (client, reader) =>
         {
-            while (!sorting.IsCompleted)
+            while (!sorting.IsCompleted && server.IsRunning)
             {
                 await UnlessRefusedAsync(1, _ => AssertReadAsync(client, $"large/{reader}"));
             }
         });
         await sorting;
-        var hasStopped = server.UnexpectedExits.Any();
+        var hasStopped = !server.IsRunning;
         if (hasStopped)
         {
-            Assert.Contains("\"level\":\"fatal\"", server.LogTail(3), StringComparison.Ordinal);
+            await AssertStoppedWithReasonAsync(server);
             await server.LaunchAsync();
         }
 
@@ -75,6 +75,14 @@ public sealed class RefusedAllocationTests(ITestOutputHelper output) : IDisposab
         var isShort = server.Log.Contains("OutOfMemory", StringComparison.Ordinal) || server.Log.Contains("Insufficient memory", StringComparison.Ordinal);
         output.WriteLine($"seed {seed}: stopped {hasStopped}, out of memory {isShort}, {_reads} reads, {_errors} errors, {_acknowledged.Count} values");
         Assert.True(_acknowledged.Count > Readers, "No put was acknowledged after the burst.");
+    }
+
+    /// <summary>Calls that fail at the same time may log their errors after the reason.</summary>
+    private static async Task AssertStoppedWithReasonAsync(KvServer server)
+    {
+        var exitCode = await server.EndAsync();
+        var reasons = server.Log.Split('\n').Count(static line => line.Contains("\"level\":\"fatal\"", StringComparison.Ordinal));
+        Assert.True(exitCode == 1 && reasons > 0, $"exit code {exitCode}, and the log ends with:\n{server.LogTail(5)}");
     }
 
     private static ByteString ValueOf(int seed, int number, int bytes)
