@@ -1,6 +1,6 @@
 namespace Kv.Gateway.Commands.Recover;
 
-/// <summary>What a former peer's answer means for a recovery, from the least to the most serious.</summary>
+/// <summary>The state of a former peer, as a recovery sees it, from the least to the most serious.</summary>
 internal enum PeerState
 {
     /// <summary>Nothing answers at its URL, or something that is not a member of this cluster.</summary>

@@ -24,9 +24,7 @@ internal sealed partial class PeerNetwork
             throw new IOException($"{url} names no address");
         }
 
-        var server = new UriBuilder("http", target.IsUnix ? "localhost" : target.Host, target.IsUnix ? 80 : target.Port);
-        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(server.Uri, path));
-        request.Options.Set(UrlKey, target);
+        using var request = CreateRequest(target, path);
         try
         {
             using var response = await _client.SendAsync(request, cancel).ConfigureAwait(false);

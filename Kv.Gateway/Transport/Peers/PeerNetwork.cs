@@ -153,9 +153,7 @@ internal sealed partial class PeerNetwork : IPeerNetwork
             throw new IOException($"{url} cannot be connected to: {wrong}");   // a member's URL from the Raft log
         }
 
-        var address = new UriBuilder("http", target.IsUnix ? "localhost" : target.Host, target.IsUnix ? 80 : target.Port, PeerApplication.PathOf(head.Kind));
-        using var request = new HttpRequestMessage(HttpMethod.Get, address.Uri);
-        request.Options.Set(UrlKey, target);
+        using var request = CreateRequest(target, PeerApplication.PathOf(head.Kind));
         var checksum = PeerApplication.Write(request.Headers, head);
         try
         {
@@ -193,6 +191,15 @@ internal sealed partial class PeerNetwork : IPeerNetwork
         }
 
         _client.Dispose();
+    }
+
+    /// <summary>Creates a GET request for a path, with its query, at a peer URL.</summary>
+    private static HttpRequestMessage CreateRequest(KvUrl target, string path)
+    {
+        var server = target.IsUnix ? new UriBuilder("http", "localhost", 80) : new UriBuilder("http", target.Host, target.Port);
+        var request = new HttpRequestMessage(HttpMethod.Get, new Uri(server.Uri, path));
+        request.Options.Set(UrlKey, target);
+        return request;
     }
 
     /// <summary>Verifies the response to a request for a stream, and returns whether it has a checksum.</summary>
