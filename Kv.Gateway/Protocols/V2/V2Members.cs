@@ -6,6 +6,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Replication;
+using Kv.Gateway.CommandEndpoints;
 using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http;
@@ -17,6 +18,8 @@ internal sealed class V2Members(Func<KvNode> node)
 {
     /// <summary>The path of the list.</summary>
     public const string Root = "/v2/members";
+
+    private const int MaxBodyBytes = 64 * 1024;
 
     private const string Json = "application/json";
 
@@ -134,11 +137,17 @@ internal sealed class V2Members(Func<KvNode> node)
             return null;
         }
 
+        if (await CommandHttp.ReadBodyAsync(http, MaxBodyBytes).ConfigureAwait(false) is not { } json)
+        {
+            await RefuseAsync(http, StatusCodes.Status413RequestEntityTooLarge, $"the request exceeds {MaxBodyBytes} bytes").ConfigureAwait(false);
+            return null;
+        }
+
         string? problem = null;
         var urls = new List<string>();
         try
         {
-            var body = await JsonNode.ParseAsync(http.Request.Body, cancellationToken: http.RequestAborted).ConfigureAwait(false);
+            var body = JsonNode.Parse(json.Span);
             foreach (var text in (body?["peerURLs"]?.AsArray() ?? []).Select(static url => (string?)url ?? ""))
             {
                 problem ??= KvUrl.TryParse(text, out var url) ?? (url.IsConnectable ? null : $"{text} is not an address that peers can connect to");

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using Kv.Actors.Model;
 using Kv.Gateway.Config;
 
 namespace Kv.Gateway.Consul.Requests;
@@ -11,10 +12,15 @@ namespace Kv.Gateway.Consul.Requests;
 /// </remarks>
 internal static class ConsulJson
 {
+    /// <summary>The parser indexes each token in 12 bytes of .NET's shared pool, which keeps the arrays of each size for each thread.</summary>
+    private static readonly long _maxTokens = MemoryBudget.OfProcess.HeapBytes / 8192;
+
     private static readonly JsonElement _noFields = Parse("{}"u8);
 
     /// <summary>Parses the first JSON value in a text.</summary>
-    public static JsonElement Parse(ReadOnlySpan<byte> text)
+    /// <param name="maxTokens">By default, the limit follows from the member's memory.</param>
+    /// <exception cref="ConsulRefusal">The value has too many tokens.</exception>
+    public static JsonElement Parse(ReadOnlySpan<byte> text, long? maxTokens = null)
     {
         if (text.TrimStart(" \t\r\n"u8).IsEmpty)
         {
@@ -23,6 +29,7 @@ internal static class ConsulJson
 
         try
         {
+            CheckTokens(text, maxTokens ?? _maxTokens);
             var reader = new Utf8JsonReader(text);
             return JsonElement.ParseValue(ref reader);
         }
@@ -182,6 +189,28 @@ internal static class ConsulJson
         JsonValueKind.Number => "number",
         var kind => kind.ToString().ToLowerInvariant(),
     };
+
+    private static void CheckTokens(ReadOnlySpan<byte> text, long maxTokens)
+    {
+        if (text.Length <= maxTokens)
+        {
+            return;
+        }
+
+        var reader = new Utf8JsonReader(text);
+        for (var tokens = 1; reader.Read(); tokens++)
+        {
+            if (tokens > maxTokens)
+            {
+                throw ConsulRefusal.TooLarge($"Request contains more than {maxTokens} JSON tokens, which is the limit for this member's memory");
+            }
+
+            if (reader.CurrentDepth == 0 && reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray))
+            {
+                return;
+            }
+        }
+    }
 
     /// <summary>Whether the text is the beginning of a valid JSON value.</summary>
     private static bool IsCutShort(ReadOnlySpan<byte> text)

@@ -43,6 +43,10 @@ public sealed class V2MembersTests(V2EndpointsTests.Host node) : IClassFixture<V
         Assert.Equal(410, (await SendAsync("DELETE", id)).Status);
     }
 
+    [Fact]
+    public async Task A_body_that_no_member_needs_is_not_read_into_memory() =>
+        Assert.Equal(413, (await SendAsync("POST", "", $"{{\"peerURLs\":[\"{new string('a', 70_000)}\"]}}")).Status);
+
     /// <summary>The server asks for the body once it has admitted the request.</summary>
     [Fact]
     public async Task A_change_that_was_begun_before_auth_was_enabled_is_refused()
