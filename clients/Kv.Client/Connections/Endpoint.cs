@@ -17,12 +17,14 @@ internal sealed class Endpoint : IDisposable
     private readonly ConcurrentDictionary<string, Uri> _methods = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
     private readonly TlsConnector? _tls;
+    private readonly TimeSpan _connectTimeout;
     private volatile HttpMessageInvoker _http;
     private bool _isDisposed;
 
-    private Endpoint(Uri address, KvClientOptions options)
+    private Endpoint(Uri address, KvClientOptions options, TimeSpan connectTimeout)
     {
         Address = address;
+        _connectTimeout = connectTimeout;
         _tls = address.Scheme == Uri.UriSchemeHttps ? new TlsConnector(address.IdnHost, options) : null;
         _http = new HttpMessageInvoker(CreateHandler(_tls));
     }
@@ -38,8 +40,10 @@ internal sealed class Endpoint : IDisposable
         Address.IsDefaultPort ? $"{Address.Host}:{Address.Port} (the default port of {Address.Scheme}; etcd's is {DefaultPort})" : Address.Authority;
 
     /// <summary>Prepares the connections to one address, with the certificates of the options.</summary>
+    /// <param name="connectTimeout">By default it is short, because the client then tries the next endpoint.</param>
     /// <exception cref="ArgumentException">The address is invalid.</exception>
-    public static Endpoint One(string text, KvClientOptions options) => new(Parse(text, options.UsesTls), options);
+    public static Endpoint One(string text, KvClientOptions options, TimeSpan? connectTimeout = null) =>
+        new(Parse(text, options.UsesTls), options, connectTimeout ?? TimeSpan.FromSeconds(2));
 
     /// <summary>Prepares the connections to all endpoints of the options.</summary>
     /// <exception cref="ArgumentException">An endpoint is not a valid address.</exception>
@@ -156,13 +160,13 @@ internal sealed class Endpoint : IDisposable
         }
     }
 
-    private static SocketsHttpHandler CreateHandler(TlsConnector? tls)
+    private SocketsHttpHandler CreateHandler(TlsConnector? tls)
     {
         var handler = new SocketsHttpHandler
         {
             EnableMultipleHttp2Connections = true,
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
-            ConnectTimeout = TimeSpan.FromSeconds(2),
+            ConnectTimeout = _connectTimeout,
             KeepAlivePingDelay = TimeSpan.FromSeconds(10),       // etcd disconnects clients that ping more often than every 5 s
             KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
             KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,

@@ -27,7 +27,7 @@ public sealed class EndpointTests
     private static async Task<PutResponse> PutWhileReconnectingAsync(string url, string authorityFile)
     {
         var options = new KvClientOptions { CertificateAuthorityFile = authorityFile };
-        using var endpoint = Endpoint.One(url, options);
+        using var endpoint = Endpoint.One(url, options, connectTimeout: Eventually.Limit);
         options.ConfigureTls = _ =>
         {
             options.ConfigureTls = null;
