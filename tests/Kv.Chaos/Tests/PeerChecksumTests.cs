@@ -88,7 +88,11 @@ public sealed partial class PeerChecksumTests
     [Fact]
     public async Task A_message_of_the_Akka_cluster_with_a_flipped_bit_closes_its_connection()
     {
-        await using var cluster = new ProcessCluster(2, hasProxies: true, static member => member.UseFlags("--akka-cluster"));
+        await using var cluster = new ProcessCluster(2, hasProxies: true, static member =>
+        {
+            member.Build = KvServer.RuntimeAssembly();         // the native program has no Akka cluster
+            member.UseFlags("--akka-cluster");
+        });
         using var flip = new BitFlip(cluster.Links["a", "b"], "/system/cluster/");
 
         await cluster.LaunchAsync();

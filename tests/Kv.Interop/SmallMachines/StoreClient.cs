@@ -131,7 +131,10 @@ internal sealed class StoreClient(KvServer member, string address = "127.0.0.1")
     public async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> WatchAsync(bool prevKv = false)
     {
         var call = Watches.Watch();
-        await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = First, RangeEnd = End, PrevKv = prevKv } });
+        var create = new WatchRequest { CreateRequest = new WatchCreateRequest { Key = First, RangeEnd = End, PrevKv = prevKv } };
+
+        // A write that races with the stream's refusal fails without the server's status. The read has it.
+        await call.RequestStream.WriteAsync(create).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Assert.True(await call.ResponseStream.MoveNext());
         Assert.Equal("", call.ResponseStream.Current.CancelReason);
         return call;
