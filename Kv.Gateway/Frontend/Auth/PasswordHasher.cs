@@ -56,7 +56,7 @@ internal sealed class PasswordHasher : IDisposable
     public Task<bool?> VerifyAsync(string password, AuthLogin? login, CancellationToken cancel = default)
     {
         var digest = HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
-        if (login is not null && _verified.TryGetValue(login, out var known) && CryptographicOperations.FixedTimeEquals(digest, known))
+        if (IsVerified(login, digest))
         {
             return Task.FromResult<bool?>(true);
         }
@@ -67,6 +67,11 @@ internal sealed class PasswordHasher : IDisposable
                 if (cancel.IsCancellationRequested)
                 {
                     return null;
+                }
+
+                if (IsVerified(login, digest))
+                {
+                    return true;                               // many clients of one user have arrived together
                 }
 
                 var hash = login is { Hash.IsEmpty: false } ? login.Hash.ToStringUtf8() : null;
@@ -101,6 +106,9 @@ internal sealed class PasswordHasher : IDisposable
             return false;                                      // a malformed stored hash matches no password
         }
     }
+
+    private bool IsVerified(AuthLogin? login, byte[] digest) =>
+        login is not null && _verified.TryGetValue(login, out var known) && CryptographicOperations.FixedTimeEquals(digest, known);
 
     private Task<T> RunAsync<T>(Func<T> work, T refused)
     {

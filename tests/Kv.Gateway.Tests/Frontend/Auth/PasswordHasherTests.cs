@@ -46,6 +46,18 @@ public sealed class PasswordHasherTests
         Assert.False(await passwords.VerifyAsync("", null));
     }
 
+    /// <summary>A thousand checks of this cost would take minutes.</summary>
+    [Fact]
+    public async Task Logins_of_one_user_that_arrive_together_share_the_first_check()
+    {
+        using var passwords = new PasswordHasher(11);
+        var login = Login((await passwords.HashAsync("secret"))!);
+
+        var logins = Enumerable.Range(0, 1000).Select(_ => passwords.VerifyAsync("secret", login)).ToList();
+
+        Assert.All(await Task.WhenAll(logins).WaitAsync(TimeSpan.FromMinutes(1)), Assert.True);
+    }
+
     [Fact]
     public async Task Checks_beyond_the_queue_limit_are_refused_at_once()
     {
