@@ -60,6 +60,9 @@ internal static class CallFailures
         };
     }
 
+    /// <summary>Whether a member has refused a request only because it has too many. The request has changed nothing.</summary>
+    public static bool IsOverload(RpcException failure) => failure.Status is { DebugException: null, Detail: "etcdserver: too many requests" };
+
     /// <summary>Whether a member reports that its leader is missing or has changed. The other members may be no better off.</summary>
     public static bool IsAboutLeader(RpcException failure) => failure.Status is { DebugException: null, Detail: var text }
         && (text.EndsWith("no leader", StringComparison.Ordinal) || text.EndsWith("leader changed", StringComparison.Ordinal)

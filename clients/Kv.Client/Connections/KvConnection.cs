@@ -229,8 +229,7 @@ internal sealed class KvConnection : IDisposable
     /// <remarks>Half of the delay is random, so that clients that lost the same server do not all reconnect at once.</remarks>
     public async Task PauseAsync(int failures, CancellationToken cancellationToken)
     {
-        var longest = Math.Min(2000, 100 << Math.Min(failures, 6));
-        var pause = Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(longest / 2, longest)), Clock, cancellationToken);
+        var pause = Task.Delay(RandomPause(failures), Clock, cancellationToken);
         await (IsLost ? await Task.WhenAny(pause, Latest._reachability.Recovered).ConfigureAwait(false) : pause).ConfigureAwait(false);
     }
 
@@ -261,6 +260,7 @@ internal sealed class KvConnection : IDisposable
     {
         var start = Clock.GetTimestamp();
         var (hasNewToken, mayBeApplied, releases, paused) = (false, false, 0, TimeSpan.Zero);
+        var overloads = 0;
         for (var attempt = 1; ; attempt++)
         {
             ThrowIfClosed();
@@ -290,6 +290,12 @@ internal sealed class KvConnection : IDisposable
                 cancellationToken.ThrowIfCancellationRequested();
                 paused += call.Paused;
                 var failure = await ExplainAsync(endpoint, failed, cancellationToken).ConfigureAwait(false);
+                if (CallFailures.IsOverload(failure) && await TryBackOffAsync(++overloads, start, paused, cancellationToken).ConfigureAwait(false))
+                {
+                    Answered(endpoint, start);
+                    continue;                                    // at the same member, because a move would only take the load elsewhere
+                }
+
                 var kind = CallFailures.Classify(failure);
                 if (kind == CallFailure.Refused || (kind == CallFailure.TokenRejected && (hasNewToken || !RejectToken(token))))
                 {
@@ -324,6 +330,27 @@ internal sealed class KvConnection : IDisposable
                 await PauseAsync(Math.Min(attempt / _endpoints.Length, 2), cancellationToken).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>Waits before a call is repeated at an overloaded member; false if that would leave the call too little time.</summary>
+    /// <param name="paused">The time that does not count against the call's timeout.</param>
+    private async Task<bool> TryBackOffAsync(int refusals, long start, TimeSpan paused, CancellationToken cancellationToken)
+    {
+        var pause = RandomPause(refusals);
+        var left = _timeout - Clock.GetElapsedTime(start) + paused;
+        if (pause + _shortest > left)
+        {
+            return false;
+        }
+
+        await Task.Delay(pause, Clock, cancellationToken).ConfigureAwait(false);
+        return true;
+    }
+
+    private static TimeSpan RandomPause(int failures)
+    {
+        var longest = Math.Min(2000, 100 << Math.Min(failures, 6));
+        return TimeSpan.FromMilliseconds(Random.Shared.Next(longest / 2, longest));
     }
 
     /// <summary>The minimum time that makes another attempt worthwhile, including the delay before it.</summary>
