@@ -13,6 +13,7 @@ namespace Kv.Actors.Replication;
 internal abstract class Proposal
 {
     private ReadOnlyMemory<byte> _bytes;
+    private IProposalWindow? _window;
 
     private protected Proposal(InternalRaftRequest request, MonotonicTime since, ReadOnlyMemory<byte> bytes)
     {
@@ -54,6 +55,20 @@ internal abstract class Proposal
     /// <summary>The response message, set when <see cref="Error"/> is none.</summary>
     public object? Response { get; private set; }
 
+    /// <summary>The <see cref="ProposalTable.AppliedWork"/> when it entered its window.</summary>
+    public TimeSpan AppliedWorkBefore { get; private set; }
+
+    /// <summary>Takes room in a window until the caller is answered.</summary>
+    public void Enter(IProposalWindow? window, TimeSpan appliedWork)
+    {
+        AppliedWorkBefore = appliedWork;
+        _window = window;
+        window?.Enter(this);
+    }
+
+    /// <summary>Frees that room. Further calls do nothing.</summary>
+    public void LeaveWindow(bool isApplied) => Interlocked.Exchange(ref _window, null)?.Leave(this, isApplied);
+
     /// <summary>Stores the answer until <see cref="Complete"/> delivers it; called once, by the store.</summary>
     public void Answer(object? response, KvError error)
     {
@@ -89,6 +104,7 @@ internal sealed class Proposal<TResponse> : Proposal
     /// <inheritdoc/>
     public override void Complete()
     {
+        LeaveWindow(isApplied: true);
         Turn?.Dispose();
         _promise.TrySetResult(Error == KvError.None ? (TResponse)Response! : Error);
     }
@@ -96,6 +112,7 @@ internal sealed class Proposal<TResponse> : Proposal
     /// <inheritdoc/>
     public override bool Fail(KvError error)
     {
+        LeaveWindow(isApplied: false);
         Turn?.Dispose();
         return _promise.TrySetResult(error);
     }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Tenants.Scheduling;
 
 namespace Kv.Actors.Replication;
 
@@ -17,6 +18,7 @@ internal sealed class ProposalTable
     private long _count;
     private long _bytes;
     private long _failed;
+    private long _appliedTicks;
     private int _largeCount;
 
     /// <summary>Creates an empty table.</summary>
@@ -38,6 +40,9 @@ internal sealed class ProposalTable
 
     /// <summary>Number of waiting proposals above <see cref="SmallBytes"/>.</summary>
     public int LargeCount => Volatile.Read(ref _largeCount);
+
+    /// <summary>The estimated work of all members' requests that the store has applied since the start.</summary>
+    public TimeSpan AppliedWork => new(Volatile.Read(ref _appliedTicks));
 
     /// <summary>Called after a proposal has left the table, on the thread that took it.</summary>
     public Action? Taken { get; set; }
@@ -82,6 +87,9 @@ internal sealed class ProposalTable
     /// <param name="entry">The entry's bytes.</param>
     public Proposal? Take(RequestId id, ReadOnlySpan<byte> entry) =>
         _waiting.TryGetValue(id.Value, out var proposal) && entry.SequenceEqual(proposal.Bytes.Span) ? Take(id) : null;
+
+    /// <summary>Adds a request to <see cref="AppliedWork"/>. Only the store calls it.</summary>
+    public void CountApplied(int bytes) => Volatile.Write(ref _appliedTicks, _appliedTicks + RequestWeight.OfWrite(operations: 1, bytes, scannedKeys: 0).Ticks);
 
     /// <summary>Whether a caller waits for a request.</summary>
     public bool Contains(RequestId id) => _waiting.ContainsKey(id.Value);

@@ -283,6 +283,8 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     /// <returns>The time at which this request finished, so that the clock is read once per request.</returns>
     private long ApplyRequest(Entry entry, long started)
     {
+        _setup.Member.Waiting.CountApplied(entry.Data.Length);
+
         // A request proposed on this member is still available in decoded form. All other members decode its bytes.
         var proposal = _setup.Member.Waiting.Take(RequestIds.Read(entry.Data), entry.Data.Span);
         var request = proposal?.Request ?? RequestReader.ReadInPlace(entry.Data);

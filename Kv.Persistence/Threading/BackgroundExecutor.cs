@@ -15,6 +15,12 @@ public class BackgroundExecutor
     /// <summary>Whether the log may have its own threads; otherwise it requests each step by <see cref="Step"/>.</summary>
     public virtual bool HasThreads => true;
 
+    /// <summary>The number of work items that can run at once.</summary>
+    internal int Processors => HasThreads ? Environment.ProcessorCount : 1;
+
+    /// <summary>Whether work items wait for a thread.</summary>
+    internal bool HasBacklog => HasThreads && ThreadPool.PendingWorkItemCount > 0;
+
     /// <summary>Creates the promise of an answer. Its continuations run on the pool, not in the turn of the actor that answers.</summary>
     public virtual TaskCompletionSource<T> Promise<T>() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -43,7 +43,7 @@ public sealed class FolderOrderTests
             ["Applications/AkkaCluster/Clustering", "Backup/Scheduled/Files"],
             ["Backup/Continuous/Timelines"],
             ["Node/Bootstrap"],
-            ["Node/Requests"],
+            ["Node/Requests", "Node/Overload"],
             ["Node/Admission"],
             ["Applications/Extensions"],
             ["Maintenance/*", "Applications/AkkaCluster", "Applications/Persistence", "Backup/Scheduled", "Backup/Continuous", "Tenants"],

@@ -287,12 +287,16 @@ public sealed class AdmissionTests
             .Select(_ => host.Node.ProposeAsync<PutResponse>(new InternalRaftRequest { Put = new PutRequest { Key = B("k") } }))
             .ToList();
 
+        // Each other client may still queue a few writes.
+        var others = Enumerable.Range(0, 8).SelectMany(_ => new[] { PutAsync(host, host.NewKey(), 1), _ways["Consul"].Write(host, 1) }).ToList();
+        await QueuedAsync(host, writes.Count + others.Count);
         await FailsAsync(StatusCode.Unavailable, "there is no connection available", host.Kv.PutAsync(new PutRequest { Key = B("k") }));
         Assert.StartsWith("429", await _ways["Consul"].Write(host, 1), StringComparison.Ordinal);
         Assert.True((await host.Node.Services.Grant(Requester.Member, 600)).Ok);
 
         occupants.ForEach(occupant => host.Node.Setup.Member.Waiting.Take(occupant));
         await Task.WhenAll(writes);
+        Assert.All(await Task.WhenAll(others), static result => Assert.Equal(Done, result));
         Assert.Equal(writes.Count, host.State.Kv.Get("k"u8)!.Version);
     }
 

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Actors.Admission;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
@@ -81,6 +82,39 @@ public sealed class LargeResponseTests : IAsyncDisposable
         Assert.Contains("created", await ReceiveAsync(socket), StringComparison.Ordinal);
         await AssertHoldsLittleAsync();
         Assert.Equal(events, await ReceiveAsync(socket));
+    }
+
+    [Theory]
+    [InlineData("built-in", "gRPC")]
+    [InlineData("built-in", "transaction")]
+    [InlineData("aspnetcore", "gRPC")]
+    [InlineData("built-in", "JSON")]
+    [InlineData("built-in", "Consul")]
+    public async Task A_large_read_keeps_its_room_until_it_is_sent_and_stalled_ones_do_not_keep_others_out(string server, string way)
+    {
+        await StartAsync(server);
+        var gate = _node.Node.Gate;
+        List<HttpResponseMessage> stalled = [await StallAsync(Request())];
+        Assert.Equal(1, gate.LargeReads);
+
+        for (var i = 0; i < RequestGate.ReadsPerProcessor * Environment.ProcessorCount; i++)
+        {
+            stalled.Add(await _http.SendAsync(Request(), HttpCompletionOption.ResponseHeadersRead));
+        }
+
+        Assert.InRange(gate.LargeReads, 1, stalled.Count - 1);
+        var last = await stalled[^1].Content.ReadAsByteArrayAsync().WaitAsync(ServiceHost.Patience);
+        Assert.True(last.Length > Keys * ValueBytes);
+        stalled.ForEach(static response => response.Dispose());
+        await Eventually.HoldsAsync(() => gate.LargeReads == 0);
+
+        HttpRequestMessage Request() => way switch
+        {
+            "gRPC" => Call("KV/Range", _list),
+            "transaction" => Call("KV/Txn", new TxnRequest { Success = { _take.Success[0] } }),
+            "JSON" => Post("kv/range", _list),
+            _ => new HttpRequestMessage(HttpMethod.Get, $"{_consul}/v1/kv/jobs/?recurse"),
+        };
     }
 
     [Fact]

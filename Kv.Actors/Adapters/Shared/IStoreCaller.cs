@@ -1,5 +1,6 @@
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
+using Kv.Actors.Overload;
 using Kv.Actors.State;
 
 namespace Kv.Actors.Adapters.Shared;
@@ -18,6 +19,12 @@ internal interface IStoreCaller
 
     /// <summary>The caller's address and protocol, for log lines and the limit of leases.</summary>
     string Origin => "this member";
+
+    /// <summary>The time for which the caller waits for the response.</summary>
+    CallTime Time => CallTime.Patient;
+
+    /// <summary>Has an object disposed when the response is sent or abandoned; false if the protocol cannot do that.</summary>
+    bool TryDisposeAfterResponse(IDisposable held) => false;
 
     /// <summary>Authenticates the caller in a state and returns its permissions. It is called again for each state that a request reads.</summary>
     ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root);

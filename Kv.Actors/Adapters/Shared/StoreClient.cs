@@ -25,7 +25,11 @@ namespace Kv.Actors.Adapters.Shared;
 /// <param name="stopping">Cancelled when the protocol stops serving.</param>
 internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, CancellationToken stopping)
 {
-    private static readonly CallReader _callers = new(static call => ((IStoreCaller)call).Origin, static call => ((IStoreCaller)call).Aborted);
+    private static readonly CallReader _callers = new(static call => ((IStoreCaller)call).Origin, static call => ((IStoreCaller)call).Aborted)
+    {
+        TimeOf = static call => ((IStoreCaller)call).Time,
+        TryDisposeAfterResponse = static (call, held) => ((IStoreCaller)call).TryDisposeAfterResponse(held),
+    };
 
     /// <summary>The member.</summary>
     public KvNode Node => node();

@@ -30,7 +30,7 @@ internal sealed class V2Store(StoreClient store)
         }
 
         var root = view.Value!.Root;
-        var demand = RequestGate.HasTurns(root) ? DemandOf(root, request.Path) : default;
+        var demand = DemandOf(root, request.Path);
         using var turn = await store.Gate.EnterReadAsync(root, store.RequesterOf(caller), demand).ConfigureAwait(false);
         if (turn is { Error: not KvError.None })
         {

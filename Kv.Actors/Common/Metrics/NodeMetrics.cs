@@ -174,6 +174,8 @@ public sealed class NodeMetrics
 
     internal MetricFamily<Counter> LimitRefusals { get; }
 
+    internal MetricFamily<Gauge> Overload { get; }
+
     /// <summary><c>kvactors_akka_held_turns_total</c>: Number of times a busy actor in the Akka cluster was throttled.</summary>
     public Counter HeldTurns { get; }
 
@@ -413,6 +415,8 @@ public sealed class NodeMetrics
         LimitUsed = registry.Gauges("kvactors_limit_used", "Use of a limit on this member, as a number or in bytes.", "limit");
         LimitSize = registry.Gauges("kvactors_limit_size", "Present size of a limit, in the unit of its use.", "limit");
         LimitRefusals = registry.Counters("kvactors_limit_refusals_total", "Number of requests and connections refused at a limit.", "limit");
+        Overload = registry.Gauges(
+            "kvactors_overload_ratio", "Share of the waiting requests that an overloaded member refuses or answers too late; otherwise 0.", "shortage");
         HeldTurns = registry.Counter(
             "kvactors_akka_held_turns_total", "Number of times a busy actor in the Akka cluster was throttled because the store needed the CPU.");
         CheckpointDuration = registry.Histogram("etcd_snap_db_save_total_duration_seconds", "Time to write a checkpoint, in seconds.", 0.1, 2, 10);

@@ -29,6 +29,10 @@ internal sealed record Refusal(KvError Error, string Limit, string Setting)
 
     public static Refusal QueuedWrites { get; } = new(KvError.RequestTooManyRequests, "queued-writes", Memory);
 
+    public static Refusal QueuedReads { get; } = new(KvError.RequestTooManyRequests, "queued-reads", Memory);
+
+    public static Refusal Overload { get; } = new(KvError.RequestTooManyRequests, "overload", "the member's speed (kvactors status)");
+
     public static Refusal UnappliedEntries { get; } = new(KvError.RequestTooManyRequests, "unapplied-entries", Fixed);
 
     public static Refusal SpaceAlarm { get; } = new(KvError.NoSpace, "space-alarm", "the NOSPACE alarm (etcdctl endpoint status)");
@@ -55,7 +59,7 @@ internal sealed record Refusal(KvError Error, string Limit, string Setting)
     public static IReadOnlyList<Refusal> WithoutUse { get; } =
     [
         TenantQueue, TenantWait, TenantScan, TenantQuota, TenantKeyMemory, TenantLeases,
-        SpaceAlarm, ComparedBytes, WriteResponse, RequestBytes, ExtensionWrites,
+        SpaceAlarm, ComparedBytes, WriteResponse, RequestBytes, ExtensionWrites, Overload,
     ];
 
     public bool IsOfTenant => Limit.StartsWith("tenant-", StringComparison.Ordinal);

@@ -1,5 +1,6 @@
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
+using Kv.Actors.Overload;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Replication;
 using Kv.Actors.State;
@@ -64,51 +65,46 @@ internal sealed partial class RequestGate
     private Task<Outcome<T>> WriteWhenRoomAsync<T>(in Write write, Turn? turn)
         where T : class
     {
-        if (!_queue.IsClear && AdmissionRules.Applies(Rules.Room, write.Requester.Kind))
+        var time = write.Requester.Time;
+        if (_writeQueue.LetsPass(time) || !AdmissionRules.Applies(Rules.Room, write.Requester.Kind))
         {
-            if (!_setup.Settings.QueuesProposals && _setup.Member.Waiting.Count + _queue.Count >= _setup.Settings.MaxWaitingProposals)
-            {
-                return RefuseAsync<T>(write, turn, Refusal.Proposals);
-            }
-
-            // An extension can send writes without awaiting each, and they keep their order.
-            var followsLarge = write.Requester.Kind == RequesterKind.Extension && _queue.HasLargeOf(write.Requester.Call);
-            var isLarge = followsLarge || write.Request.CalculateSize() > ProposalTable.SmallBytes;
-            if (isLarge || !_queue.LetsSmallPass())
-            {
-                return QueueAsync<T>(write, turn, isLarge);
-            }
+            // A write that has waited skips this check, because it takes the place of one that has ended.
+            return UnappliedEntries > Limits.MaxApplyGap ? RefuseAsync<T>(write, turn, Refusal.UnappliedEntries) : WriteIfSpaceAsync<T>(write, turn);
         }
 
-        // A write that has waited skips this check, because it takes the place of one that has ended.
-        return UnappliedEntries > Limits.MaxApplyGap ? RefuseAsync<T>(write, turn, Refusal.UnappliedEntries) : WriteIfSpaceAsync<T>(write, turn);
+        if (!_setup.Settings.QueuesProposals && _setup.Member.Waiting.Count + _writeQueue.Count >= _setup.Settings.MaxWaitingProposals)
+        {
+            return RefuseAsync<T>(write, turn, Refusal.Proposals);
+        }
+
+        var waiter = new WaitingWrite<T>(this, write, turn, time, write.Request.CalculateSize());
+        _writeQueue.Add(waiter);
+        return waiter.Answer;
     }
 
-    private Task<Outcome<T>> QueueAsync<T>(Write write, Turn? turn, bool isLarge)
+    /// <summary>It is async so that an exception reaches the caller, and not the queue.</summary>
+    private async Task<Outcome<T>> ResumeAsync<T>(Write write, Turn? turn, Waiter waiter, WaitResult result)
         where T : class
     {
-        if (_queue.Count >= MaxQueued)
+        if (result != WaitResult.Start)
         {
-            return GiveUpAsync(Refusal.QueuedWrites);
-        }
-
-        var resumed = _setup.Shared.Executor.Promise<Task<Outcome<T>>>();
-        _queue.Add(write.Requester.Call, isLarge, reason => resumed.SetResult(ResumeAsync(reason)), write.Requester.BeginWait());
-        return resumed.Task.Unwrap();
-
-        // It is async so that an exception reaches the caller, and not the queue.
-        async Task<Outcome<T>> ResumeAsync(KvError reason)
-        {
-            var answer = reason switch
+            var refusal = result switch
             {
-                KvError.None => WriteIfSpaceAsync<T>(write, turn),
-                KvError.Timeout => GiveUpAsync(isLarge ? Refusal.ProposalBytes : Refusal.Proposals),
-                _ => FailAsync<T>(turn, reason),
+                WaitResult.Full => Refusal.QueuedWrites,
+                WaitResult.Stalled => waiter.IsLarge ? Refusal.ProposalBytes : Refusal.Proposals,
+                _ => Refusal.Overload,
             };
-            return await answer.ConfigureAwait(false);
+            turn?.Dispose();
+            return Drop(write.Requester, result, refusal);
         }
 
-        Task<Outcome<T>> GiveUpAsync(Refusal refusal) => RefuseAsync<T>(write, turn, refusal with { Error = write.Requester.Reader.Busy });
+        var outcome = await WriteIfSpaceAsync<T>(write, turn).ConfigureAwait(false);
+        if (outcome.Error is not (KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost))
+        {
+            _writeQueue.Answered(waiter);
+        }
+
+        return outcome;
     }
 
     private Task<Outcome<T>> WriteIfSpaceAsync<T>(in Write write, Turn? turn)
@@ -192,7 +188,8 @@ internal sealed partial class RequestGate
             grant.TTL = Math.Max(grant.TTL, _setup.Settings.MinLeaseTtlSeconds);       // before it is applied, because the minimum may differ between members
         }
 
-        return _setup.Proposer.ProposeAdmitted<T>(write.Request, HeaderOf(root, write), turn, out var answer) switch
+        var window = AdmissionRules.Applies(Rules.Room, write.Requester.Kind) ? _writeWindow : null;
+        return _setup.Proposer.ProposeAdmitted<T>(write.Request, HeaderOf(root, write), turn, window, out var answer) switch
         {
             KvError.None => answer,
             KvError.RequestTooLarge => RefuseAsync<T>(write, turn, Refusal.RequestBytes),
@@ -238,5 +235,20 @@ internal sealed partial class RequestGate
     {
         turn?.Dispose();
         return Task.FromResult<Outcome<T>>(error);
+    }
+
+    /// <summary>An extension can send writes without awaiting each. They keep their order, because all of them count as large.</summary>
+    private sealed class WaitingWrite<T>(RequestGate gate, Write write, Turn? turn, CallTime time, int bytes) : Waiter(
+        write.Requester.Client, WriteWindow.WeightOf(bytes), isLarge: bytes > ProposalTable.SmallBytes || write.Requester.Kind == RequesterKind.Extension,
+        time, write.Requester.BeginWait())
+        where T : class
+    {
+        private readonly TaskCompletionSource<Task<Outcome<T>>> _resumed = new();
+
+        public Task<Outcome<T>> Answer => _resumed.Task.Unwrap();
+
+        public override string ClientName => write.Requester.Name;
+
+        public override void Resume(WaitResult result) => _resumed.SetResult(gate.ResumeAsync<T>(write, turn, this, result));
     }
 }

@@ -1,5 +1,6 @@
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Overload;
 using Kv.Actors.Requests;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
@@ -15,7 +16,7 @@ namespace Kv.Actors.Admission;
 ///  1  permissions, and the owners of leases                              x         a protocol checks its reads itself
 ///  2  wait for the tenant's turn                                 x       x
 ///  3  the tenant's scanned keys, quota and share of key memory           x
-///  4  wait for room among the member's proposals                         x
+///  4  wait for room among the requests in progress               large   x         this step handles overload
 ///  5  alarms, quotas, memory of keys, size of the response               x
 ///  6  leases: the tenant's share, then the cluster's limit               x
 /// </code>
@@ -23,11 +24,16 @@ namespace Kv.Actors.Admission;
 /// </remarks>
 internal sealed partial class RequestGate
 {
+    /// <summary>The very large reads that run at once. With fewer, the processors are idle whenever a response waits for its client.</summary>
+    public const int ReadsPerProcessor = 3;
+
     private readonly NodeSetup _setup;
     private readonly PublishedState _published;
     private readonly LinearizableReader _reads;
     private readonly Func<Tenant, long, Task<Outcome<object>>> _releaseHistory;
-    private readonly WriteQueue _queue;
+    private readonly WriteWindow _writeWindow;
+    private readonly ReadWindow _readWindow;
+    private readonly AdmissionQueue _writeQueue, _readQueue;
     private readonly LeaseGrants _grants;
     private readonly Lock _quotaGate = new(), _grantGate = new();
 
@@ -42,9 +48,15 @@ internal sealed partial class RequestGate
         Decisions = new AdmissionRules(settings, member.Status.Self);
         Scheduler = new TenantScheduler(settings.Tenants, shared.Clock, shared.Executor);
         _grants = new LeaseGrants(lease => Root.LeaseKeys.Contains(lease));
-        _queue = new WriteQueue(
-            member.Waiting, settings.MaxWaitingProposals, settings.Memory.WaitingWriteBytes, settings.RequestTimeout, shared.Clock, shared.Executor);
-        member.Waiting.Taken = _queue.Wake;
+        _writeWindow = new WriteWindow(member.Waiting, settings.MaxWaitingProposals, settings.Memory.WaitingWriteBytes, shared.Clock)
+        {
+            IsOverloaded = () => _writeQueue!.IsOverloaded,
+            FindShortage = FindWriteShortage,
+        };
+        _writeQueue = new AdmissionQueue(_writeWindow, 2L * settings.MaxWaitingProposals, settings.RequestTimeout, shared.Clock, shared.Executor);
+        _readWindow = new ReadWindow(ReadsPerProcessor * shared.Executor.Processors, shared.Clock);
+        _readQueue = new AdmissionQueue(_readWindow, settings.Memory.WaitingWrites, stallTimeout: TimeSpan.MaxValue, shared.Clock, shared.Executor);
+        PublishOverload();
         PublishLimits();
     }
 
@@ -58,23 +70,11 @@ internal sealed partial class RequestGate
 
     private long UnappliedEntries => Math.Max(0, (long)_setup.Member.Status.CommitIndex - (long)_setup.Member.Status.AppliedIndex);
 
-    /// <summary>The transports charge only larger requests, so this number bounds the memory of the small ones.</summary>
-    private int MaxQueued => _setup.Settings.MaxWaitingProposals;
-
-    /// <summary>Whether requests take turns in a state. If not, a protocol need not compute the requester and the demand of a read.</summary>
+    /// <summary>Whether requests take turns in a state.</summary>
     public static bool HasTurns(StoreRoot root) => !root.Tenants.IsEmpty;
 
-    /// <summary>Waits for a read's turn, and begins to measure the read. Get the state first, so that the wait for the leader is not charged.</summary>
-    /// <returns>Null if it needs no turn. The read is refused if the turn has an error.</returns>
-    public async ValueTask<Turn?> EnterReadAsync(StoreRoot root, Requester requester, Demand demand)
-    {
-        var turn = await EnterAsync(root, requester, demand.FirstKey, demand.ReadWeight).ConfigureAwait(false);
-        turn?.BeginRead();
-        return turn;
-    }
-
     /// <summary>Waits for the turn of several writes that share a module's entry. <see cref="ReserveInBatch"/> then admits each.</summary>
-    /// <returns>As <see cref="EnterReadAsync"/>.</returns>
+    /// <returns>Null if they need no turn. They are refused if the turn has an error.</returns>
     public ValueTask<Turn?> EnterBatchAsync(Requester requester, Demand demand) => EnterAsync(Root, requester, demand.FirstKey, demand.WriteWeight);
 
     /// <summary>Reserves the growth of one write of a batch until the turn ends; false if it is refused.</summary>
@@ -172,7 +172,8 @@ internal sealed partial class RequestGate
         var (refusals, settings, proposals) = (_setup.Refusals, _setup.Settings, _setup.Member.Waiting);
         refusals.Publish(Refusal.Proposals.Limit, () => proposals.Count, () => settings.MaxWaitingProposals);
         refusals.Publish(Refusal.ProposalBytes.Limit, () => proposals.Bytes, () => settings.Memory.WaitingWriteBytes);
-        refusals.Publish(Refusal.QueuedWrites.Limit, () => _queue.Count, () => MaxQueued);
+        refusals.Publish(Refusal.QueuedWrites.Limit, () => _writeQueue.Count, () => _writeQueue.Limit);
+        refusals.Publish(Refusal.QueuedReads.Limit, () => _readQueue.Count, () => _readQueue.Limit);
         refusals.Publish(Refusal.UnappliedEntries.Limit, () => UnappliedEntries, static () => Limits.MaxApplyGap);
         refusals.Publish(Refusal.Quota.Limit, () => Root.Kv.Stats.SizeBytesWithoutEvents, () => Math.Max(0, settings.QuotaBytes));
         refusals.Publish(Refusal.KeyMemory.Limit, () => Decisions.KeyMemoryOf(Root).UsedBy(Root.Kv.Stats), () => Decisions.KeyMemoryOf(Root).Bytes);

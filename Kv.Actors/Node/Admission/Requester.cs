@@ -1,3 +1,5 @@
+using Kv.Actors.Overload;
+
 namespace Kv.Actors.Admission;
 
 /// <summary>The sender of a request.</summary>
@@ -11,6 +13,12 @@ internal readonly record struct Requester(RequesterKind Kind, string User, objec
 
     /// <summary>Identifies the client in log lines and for the limit of leases.</summary>
     public string Name => User.Length == 0 ? Reader.OriginOf(Call) : $"{User} at {Reader.OriginOf(Call)}";
+
+    /// <summary>The object whose requests share their turns in a queue.</summary>
+    public object Client => Reader.ConnectionOf(Call) ?? Reader.OriginOf(Call);
+
+    /// <summary>A health check is not shed, because its service would be reported as failed.</summary>
+    public CallTime Time => Kind == RequesterKind.HealthCheck ? CallTime.Patient : Reader.TimeOf(Call);
 
     /// <summary>Creates a requester that has no connection, and never stops waiting.</summary>
     public static Requester InProcess(RequesterKind kind, string origin, string user = "") => new(kind, user, origin, _names);

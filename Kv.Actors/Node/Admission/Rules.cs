@@ -15,7 +15,7 @@ internal enum Rules
     /// <summary>The limit of scanned keys for a write that only deletes. An adapter compares all the keys that it deletes.</summary>
     DeleteScan = 4,
 
-    /// <summary>The wait for room among the member's proposals.</summary>
+    /// <summary>The wait for room among the member's writes, or its large reads.</summary>
     Room = 8,
 
     /// <summary>The cluster's limit of leases.</summary>

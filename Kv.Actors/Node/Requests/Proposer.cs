@@ -39,10 +39,12 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int max
 
     /// <summary>Replicates a request that the gate has admitted.</summary>
     /// <param name="turn">Ends with the proposal.</param>
+    /// <param name="window">Counts the proposal until it is answered.</param>
     /// <param name="answer">The result of applying it. It completes only if the request was accepted.</param>
     /// <returns>None, or why it was not accepted.</returns>
-    public KvError ProposeAdmitted<TResponse>(InternalRaftRequest request, RequestHeader header, Turn? turn, out Task<Outcome<TResponse>> answer)
-        where TResponse : class => Propose(request, header, term: 0, turn, out answer);
+    public KvError ProposeAdmitted<TResponse>(
+        InternalRaftRequest request, RequestHeader header, Turn? turn, IProposalWindow? window, out Task<Outcome<TResponse>> answer)
+        where TResponse : class => Propose(request, header, term: 0, turn, window, out answer);
 
     /// <summary>Replicates the node's own request. It needs no permissions, and is accepted even while the log is being replayed.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
@@ -80,11 +82,12 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int max
     private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, RequestHeader header, ulong term)
         where TResponse : class
     {
-        var error = Propose<TResponse>(request, header, term, turn: null, out var answer);
+        var error = Propose<TResponse>(request, header, term, turn: null, window: null, out var answer);
         return error == KvError.None ? answer : Task.FromResult<Outcome<TResponse>>(error);
     }
 
-    private KvError Propose<TResponse>(InternalRaftRequest request, RequestHeader header, ulong term, Turn? turn, out Task<Outcome<TResponse>> answer)
+    private KvError Propose<TResponse>(
+        InternalRaftRequest request, RequestHeader header, ulong term, Turn? turn, IProposalWindow? window, out Task<Outcome<TResponse>> answer)
         where TResponse : class
     {
         header.Id = waiting.NextId().Value;
@@ -104,7 +107,14 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int max
         // A takeover step may contain the largest request that the other etcd accepted, plus the changes before it.
         var maxBytes = request.BodyCase == InternalRaftRequest.BodyOneofCase.Takeover ? RequestValidation.MaxMessageBytes(maxRequestBytes) : maxRequestBytes;
         answer = proposal.Answered;
-        return Send(proposal, maxBytes);
+        proposal.Enter(window, waiting.AppliedWork);
+        var error = Send(proposal, maxBytes);
+        if (error != KvError.None)
+        {
+            proposal.LeaveWindow(isApplied: false);
+        }
+
+        return error;
     }
 
     private KvError Send(Proposal proposal, int maxBytes)

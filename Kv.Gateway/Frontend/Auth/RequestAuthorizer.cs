@@ -6,7 +6,6 @@ using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
-using Kv.Actors.Tenants.Admission;
 using Kv.Actors.Watch;
 using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
@@ -23,9 +22,6 @@ namespace Kv.Gateway.Auth;
 public sealed class RequestAuthorizer
 {
     private const string TokenHeader = "token", AuthorizationHeader = "authorization", GatewayHeader = "grpcgateway-accept", Bearer = "Bearer ";
-
-    private static readonly CallReader _calls = new(
-        static call => ((ServerCallContext)call).PeerWithoutPort(), static call => ((ServerCallContext)call).CancellationToken, KvError.WriteNotStarted);
 
     private readonly KvNode _node;
     private readonly TimeProvider _clock;
@@ -118,12 +114,27 @@ public sealed class RequestAuthorizer
 
     /// <summary>Waits until the gate admits a read. Returns null if the read needs no turn.</summary>
     /// <exception cref="RpcException">The read is refused.</exception>
-    internal async ValueTask<Turn?> EnterReadAsync(ServerCallContext context, StoreRoot root, Demand demand)
+    internal async ValueTask<ReadTurn?> EnterReadAsync(ServerCallContext context, StoreRoot root, Demand demand)
     {
-        var requester = new Requester(RequesterKind.Client, NoteUser(context, root), context, _calls);
-        var turn = await _node.Gate.EnterReadAsync(root, requester, demand).ConfigureAwait(false);
+        if (!RequestGate.MayWait(root, demand))
+        {
+            return null;
+        }
+
+        var turn = await _node.Gate.EnterReadAsync(root, RequesterOf(context, root), demand).ConfigureAwait(false);
         turn?.Error.ThrowIfError();
         return turn;
+    }
+
+    /// <summary>Waits until the gate admits the response of a read, if only its size shows that the read is large.</summary>
+    /// <exception cref="RpcException">The read is refused.</exception>
+    internal async ValueTask EnterResponseAsync(ServerCallContext context, StoreRoot root, Demand demand, long bytes)
+    {
+        if (!demand.IsLarge && Demand.IsLargeResponse(bytes))
+        {
+            var error = await _node.Gate.EnterResponseAsync(RequesterOf(context, root), bytes).ConfigureAwait(false);
+            error.ThrowIfError();
+        }
     }
 
     /// <summary>Finds the keys that a call may access in the state that it is served from.</summary>
@@ -201,21 +212,25 @@ public sealed class RequestAuthorizer
     /// <summary>Replicates a request on behalf of the call's user and returns the result of applying it.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     public Task<TResponse> ProposeAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
-        where TResponse : class =>
-        _node.PublishedState.Current.Auth.IsEnabled ? ProposeAsUserAsync<TResponse>(request, context) : ProposeWithoutUserAsync<TResponse>(request, context);
+        where TResponse : class
+    {
+        var hasUsers = _node.PublishedState.Current.Auth.IsEnabled;
+        var answered = hasUsers ? ProposeAsUserAsync<TResponse>(request, context) : ProposeWithoutUserAsync<TResponse>(request, context);
+        return answered.OrThrow();
+    }
 
     /// <summary>Proposes without a user, and retries with the call's user if auth turns out to have been enabled before the request was applied.</summary>
-    private async Task<TResponse> ProposeWithoutUserAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
+    private async Task<Outcome<TResponse>> ProposeWithoutUserAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
         where TResponse : class
     {
         var outcome = await _node.WriteAsync<TResponse>(WriteOf(AuthCaller.Anonymous, request, context)).ConfigureAwait(false);
-        return outcome.Error == KvError.UserEmpty ? await ProposeAsUserAsync<TResponse>(request, context).ConfigureAwait(false) : outcome.OrThrow();
+        return outcome.Error == KvError.UserEmpty ? await ProposeAsUserAsync<TResponse>(request, context).ConfigureAwait(false) : outcome;
     }
 
     /// <summary>
     /// Proposes as the call's user, and retries if permissions changed after the token was checked. A JWT is bound to its auth revision, so it is not retried.
     /// </summary>
-    private async Task<TResponse> ProposeAsUserAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
+    private async Task<Outcome<TResponse>> ProposeAsUserAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
         where TResponse : class
     {
         var asked = 0UL;
@@ -226,12 +241,14 @@ public sealed class RequestAuthorizer
             var outcome = await _node.WriteAsync<TResponse>(WriteOf(caller, request, context)).ConfigureAwait(false);
             if (outcome.Error != KvError.AuthOldRevision || caller.Revision <= asked)
             {
-                return outcome.OrThrow();
+                return outcome;
             }
 
             asked = caller.Revision;
         }
     }
+
+    private Requester RequesterOf(ServerCallContext context, StoreRoot root) => new(RequesterKind.Client, NoteUser(context, root), context, GrpcCalls.Reader);
 
     private Write WriteOf(AuthCaller caller, InternalRaftRequest request, ServerCallContext context)
     {
@@ -240,7 +257,7 @@ public sealed class RequestAuthorizer
             TenantConnections.Note(_node, caller.User, context.Features());
         }
 
-        return new Write(request, new Requester(RequesterKind.Client, caller.User, context, _calls), caller);
+        return new Write(request, new Requester(RequesterKind.Client, caller.User, context, GrpcCalls.Reader), caller);
     }
 
     private static string? TokenOf(ServerCallContext context)

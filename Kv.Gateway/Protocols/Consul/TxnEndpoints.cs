@@ -40,7 +40,7 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
 
         var view = await store.FindStateAsync(request).ConfigureAwait(false);
         var ranges = operations.OfType<ConsulOperation>().Select(static operation => KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, operation.Key)));
-        using var turn = await store.EnterReadAsync(request, view, [.. ranges]).ConfigureAwait(false);
+        using var turn = await store.EnterReadAsync(request, view, ConsulStore.DemandOf(view, [.. ranges])).ConfigureAwait(false);
         var answer = Answer(request, txn, txn.ApplyTo(new ConsulTxn(view)), budget);
         turn?.EndRead(keys: 0, answer.Bytes);
         return answer;

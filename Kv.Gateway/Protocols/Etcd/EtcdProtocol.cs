@@ -50,6 +50,7 @@ internal sealed partial class EtcdProtocol : IProtocol
         var monitor = new CallMonitor(Calls, options.WarningUnaryRequestDuration, () => Node.Status, clock, context.Log, Samples)
         {
             UserOf = client => Authorizer.FindUser(client),
+            ShedsWriteOf = client => GrpcCalls.ShedsWriteOf(client, Node.Gate),
         };
         Server = new GrpcServer(bindings, new GrpcServerSetup(maxMessageBytes, CallMonitor.BehindText, clock, monitor)
         {

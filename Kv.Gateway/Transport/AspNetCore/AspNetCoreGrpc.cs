@@ -85,7 +85,9 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
             return;
         }
 
-        var (trace, started, times) = (method.Observer.Begun(client), Stopwatch.GetTimestamp(), new CallTimes());
+        var trace = method.Observer.Begun(client);
+        var started = Stopwatch.GetTimestamp();
+        var times = new CallTimes { TimeLimit = TimeLimitOf(client, started) };
         var sender = new MessageSender(http, http.Features.GetRequiredFeature<ClientMemory>());
         http.Features.Set(times);
         http.Features.Set(sender);
@@ -99,6 +101,9 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
             await sender.CloseAsync().ConfigureAwait(false);
         }
     }
+
+    private static TimeLimit? TimeLimitOf(HttpCallClient client, long started) =>
+        GrpcTimeout.Find(client.Header(GrpcTimeout.Header)) is { } timeout ? new TimeLimit(started, timeout) : null;
 
     private static void Refuse(HttpContext http, Status refusal)
     {

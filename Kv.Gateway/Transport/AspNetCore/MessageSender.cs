@@ -29,6 +29,9 @@ internal sealed class MessageSender(HttpContext http, ClientMemory memory)
     /// <summary>The memory of the client's connection.</summary>
     public ClientMemory Memory => memory;
 
+    /// <summary>Has an object disposed when the request has ended.</summary>
+    public void DisposeAfterResponse(IDisposable held) => http.Response.RegisterForDispose(held);
+
     /// <summary>Hands a short message to the package, or keeps a long one for <see cref="SendLongAsync"/>.</summary>
     public void Serialize(DataWriter message, SerializationContext package)
     {

@@ -25,6 +25,9 @@ internal sealed class CallTimes
 {
     /// <summary>When the request of a unary call had been read; 0 if it never was.</summary>
     public long Requested { get; set; }
+
+    /// <summary>The client's timeout; null without one.</summary>
+    public TimeLimit? TimeLimit { get; init; }
 }
 
 /// <summary>Registers the services' methods with Grpc.AspNetCore.</summary>
@@ -67,6 +70,7 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
                         throw new RpcException(served.Behind);
                     }
 
+                    context.CancellationToken.ThrowIfCancellationRequested();
                     var response = await handler!(request, context.With(features)).ConfigureAwait(false);
                     return new Outgoing<TResponse>(response, sender);
                 }

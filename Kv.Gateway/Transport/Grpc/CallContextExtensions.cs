@@ -59,6 +59,12 @@ internal static class CallContextExtensions
         return features.GetRequiredFeature<ClientAccount>();
     }
 
+    /// <summary>Whether a call stays open until it gets a lock or wins an election.</summary>
+    public static bool WaitsForLock(this ServerCallContext context) => WaitsForLock(context.Method);
+
+    /// <summary>Whether the calls of a method, given by its path, do so.</summary>
+    public static bool WaitsForLock(string method) => method is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
+
     /// <summary>Returns the client's machine, such as <c>ipv4:10.0.0.1</c>.</summary>
     public static string PeerWithoutPort(this ServerCallContext context)
     {

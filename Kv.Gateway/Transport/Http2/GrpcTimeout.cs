@@ -5,10 +5,15 @@ namespace Kv.Gateway.Http2;
 /// <summary>Reads the header <c>grpc-timeout</c>: up to eight digits and a unit, such as <c>5S</c> or <c>4999m</c>.</summary>
 internal static class GrpcTimeout
 {
+    public const string Header = "grpc-timeout";
+
     private const int MaxDigits = 8;
 
     /// <summary>Timers accept at most 49 days; longer timeouts are capped.</summary>
     private static TimeSpan MaxTimer => TimeSpan.FromDays(49);
+
+    /// <summary>Parses a timeout; null when it is missing or invalid.</summary>
+    public static TimeSpan? Find(string? text) => text is not null && TryParse(text, out var timeout) ? timeout : null;
 
     /// <summary>Parses a timeout; false when it is invalid.</summary>
     public static bool TryParse(string text, out TimeSpan timeout)

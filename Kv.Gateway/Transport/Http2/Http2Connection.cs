@@ -23,6 +23,12 @@ internal sealed partial class Http2Connection
     /// <summary>A client that is behind and has this many open requests gets no more, because each waiting request costs time and memory.</summary>
     private const int MaxRequestsBehind = 1000;
 
+    /// <summary>
+    /// The requests, or the bytes, after which the reader lets other work have its thread. A turn is long, because requests must wait in the server, which
+    /// knows their age, and not in the socket.
+    /// </summary>
+    private const int TurnRequests = 512, TurnBytes = 2 * 1024 * 1024;
+
     /// <summary>Timeout for sending a connection's last frames.</summary>
     private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
 
@@ -38,10 +44,13 @@ internal sealed partial class Http2Connection
     private readonly PingLimit _pings;
     private readonly KeepAlive _keepAlive;
     private readonly HeaderBlockReader _block;
-    private ReceiveWindow _receiveWindow = new(Http2ConnectionLimits.ConnectionWindow, Http2ConnectionLimits.ConnectionWindow);
+    private readonly ConnectionWindow _receiveWindow = new();
     private bool _hasSettings;
     private int _lastStream;
     private int _begun;                                        // number of requests so far
+    private int _unreceivedCalls;
+    private int _begunBeforeTurn;
+    private long _turnBytes;
     private volatile ConnectionState _state;
 
     /// <param name="connection">The connection; none of its input may have been consumed.</param>
@@ -81,6 +90,9 @@ internal sealed partial class Http2Connection
 
     /// <summary>Accounts for the memory held for this client.</summary>
     public ClientMemory Memory { get; }
+
+    /// <summary>The number of unary calls whose request has not arrived whole.</summary>
+    public int UnreceivedCalls => Volatile.Read(ref _unreceivedCalls);
 
     /// <summary>Whether so much output is unsent that reading further requests must pause.</summary>
     private bool IsBackedUp => Output.ReadyBytes > MaxReadyBytes;
@@ -122,6 +134,12 @@ internal sealed partial class Http2Connection
 
     /// <summary>Sends a headers-only response; an alternative to <see cref="Open"/>.</summary>
     public void SendOnlyHeaders(int stream, ReadOnlySpan<byte> block) => Output.SendOnlyHeaders(stream, block, _block.EndsStream);
+
+    /// <summary>Changes <see cref="UnreceivedCalls"/>, on any thread.</summary>
+    public void CountUnreceived(int change) => Interlocked.Add(ref _unreceivedCalls, change);
+
+    /// <summary>Reports whether a call was refused at its headers: see <see cref="ConnectionWindow"/>.</summary>
+    public void CountCall(bool isRefused) => _receiveWindow.CountCall(isRefused);
 
     /// <summary>Returns consumed bytes to the stream's and the connection's flow-control windows.</summary>
     public void Consume(Http2Stream stream, int bytes)
@@ -173,13 +191,31 @@ internal sealed partial class Http2Connection
                 await PauseAsync().ConfigureAwait(false);
             }
 
+            _turnBytes += read.Buffer.Length - buffer.Length;
             _input.AdvanceTo(buffer.Start, buffer.End);
             Output.Flush();
             if (read.IsCompleted)
             {
                 return;
             }
+
+            if (TryEndTurn() && ThreadPool.PendingWorkItemCount > 0)
+            {
+                await Task.Yield();                            // the socket's loop keeps the thread for as long as the client keeps sending
+            }
         }
+    }
+
+    private bool TryEndTurn()
+    {
+        if (_begun - _begunBeforeTurn < TurnRequests && _turnBytes < TurnBytes)
+        {
+            return false;
+        }
+
+        _begunBeforeTurn = _begun;
+        _turnBytes = 0;
+        return true;
     }
 
     /// <summary>Waits for a client that reads slowly, or for the end of some of its requests. Its further requests stay in the socket.</summary>
@@ -293,6 +329,8 @@ internal sealed partial class Http2Connection
             return;
         }
 
+        _receiveWindow.Decay();
+        Consume(0);
         if (Output.AnswerProbe())
         {
             Output.Flush();

@@ -41,6 +41,21 @@ internal sealed partial class Http2Output
         }
     }
 
+    /// <summary>Sets <see cref="Http2Stream.DisposedAtEnd"/>; false if the stream has ended, or already has such an object.</summary>
+    public bool TryDisposeAtEnd(Http2Stream stream, IDisposable held)
+    {
+        lock (_gate)
+        {
+            if (stream.IsOutputOver || stream.DisposedAtEnd is not null)
+            {
+                return false;
+            }
+
+            stream.DisposedAtEnd = held;
+            return true;
+        }
+    }
+
     /// <summary>Finds an open stream; null for others.</summary>
     public Http2Stream? Find(int stream)
     {
@@ -198,6 +213,8 @@ internal sealed partial class Http2Output
         }
 
         _streams.Remove(stream.Id);
+        stream.DisposedAtEnd?.Dispose();
+        stream.DisposedAtEnd = null;
         ReportIdle();
     }
 

@@ -38,6 +38,9 @@ internal abstract class Http2Stream(Http2Connection connection, int id)
     /// <summary>Completed when <see cref="Waiting"/> is short again.</summary>
     public TaskCompletionSource? Drained { get; set; }
 
+    /// <summary>Disposed under the connection's lock when the output is over.</summary>
+    public IDisposable? DisposedAtEnd { get; set; }
+
     /// <summary>The flow-control window for request data. It begins small, so that a request that waits takes little memory.</summary>
     public ReceiveWindow ReceiveWindow = new(Http2ConnectionLimits.StreamWindow, Http2ConnectionLimits.DefaultWindow);
 

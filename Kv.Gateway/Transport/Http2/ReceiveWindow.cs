@@ -1,6 +1,6 @@
 namespace Kv.Gateway.Http2;
 
-/// <summary>The flow-control window for receiving on a stream or a connection (RFC 9113, section 5.2).</summary>
+/// <summary>The flow-control window for receiving on a stream (RFC 9113, section 5.2).</summary>
 /// <remarks>Thread-safe. A mutable struct, so do not copy it. The window is replenished once half of it is consumed, not for each frame.</remarks>
 /// <param name="bytes">Size of the window.</param>
 /// <param name="firstBytes">Its size until it is first replenished.</param>

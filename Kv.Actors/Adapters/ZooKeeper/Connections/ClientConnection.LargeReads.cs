@@ -34,8 +34,9 @@ internal sealed partial class ClientConnection
     /// <returns>The size of the reply if there is no memory for it now; null if the read is answered or the connection is closed.</returns>
     private async Task<long?> AnswerIfRoomAsync(ClientRequest request, long? measuredBytes)
     {
-        var needsTurn = !IsClosed && NeedsTurn(request);
-        using var turn = needsTurn ? await EnterReadAsync(request).ConfigureAwait(false) : null;
+        var isLarge = MayBeLargeList(request);
+        var mayWait = !IsClosed && (isLarge || NeedsTurn(request));
+        using var turn = mayWait ? await EnterReadAsync(request, isLarge).ConfigureAwait(false) : null;
         if (IsClosed)
         {
             return null;

@@ -13,11 +13,16 @@ internal sealed partial class ClientConnection
 {
     private const int PingXid = -2;
 
+    private const string TenantQueueFull = "too many requests of the client's tenant are waiting (kv.tenants.max-wait, kv.tenants.max-waiting)";
+
     /// <summary>The approximate size of an operation of a multi, which is weighed without being parsed.</summary>
     private const int MultiOperationBytes = 256;
 
     private static readonly CallReader _connections = new(
-        static call => $"{((ClientConnection)call)._socket.Remote?.Address} (ZooKeeper)", static call => ((ClientConnection)call)._closed.Token);
+        static call => $"{((ClientConnection)call)._socket.Remote?.Address} (ZooKeeper)", static call => ((ClientConnection)call)._closed.Token)
+    {
+        ConnectionOf = static call => call,
+    };
 
     private volatile bool _isWaitingForTurn;
     private volatile string _user = "";
@@ -88,7 +93,7 @@ internal sealed partial class ClientConnection
     /// <summary>Answers a read in its tenant's turn.</summary>
     private async ValueTask AnswerInTurnAsync(ClientRequest request)
     {
-        using var turn = await EnterReadAsync(request).ConfigureAwait(false);
+        using var turn = await EnterReadAsync(request, isLarge: false).ConfigureAwait(false);
         if (IsClosed)
         {
             return;
@@ -100,36 +105,45 @@ internal sealed partial class ClientConnection
         ChargeRead(turn, _output.Length - before);
     }
 
-    private void ChargeRead(Turn? turn, int replyBytes)
+    private void ChargeRead(ReadTurn? turn, int replyBytes)
     {
         _lastReplyBytes = replyBytes;
         turn?.EndRead(keys: 1, replyBytes);
     }
 
     /// <summary>The size of the previous reply is the estimate for this one.</summary>
-    private ValueTask<Turn?> EnterReadAsync(ClientRequest request)
+    private async ValueTask<ReadTurn?> EnterReadAsync(ClientRequest request, bool isLarge)
     {
-        var demand = new Demand(FirstKeyOf(request), Bytes: _lastReplyBytes, ScannedKeys: 1);
-        return WaitForTurnAsync(_services.Store.Gate.EnterReadAsync(_services.Store.LocalState, Requester, demand));
+        var demand = new Demand(FirstKeyOf(request), Bytes: _lastReplyBytes, ScannedKeys: 1) { IsLarge = isLarge };
+        var turn = await WaitAtGateAsync(_services.Store.Gate.EnterReadAsync(_services.Store.LocalState, Requester, demand)).ConfigureAwait(false);
+        DropIfNotAdmitted(turn?.Error);
+        return turn;
     }
 
-    /// <summary>Waits for a turn, and closes the connection if there is none. Meanwhile it answers pings, so that the client keeps its session.</summary>
-    private async ValueTask<Turn?> WaitForTurnAsync(ValueTask<Turn?> entering)
+    private async ValueTask<Turn?> EnterBatchAsync(List<ClientRequest> batch)
     {
-        var turn = entering.IsCompleted ? await entering.ConfigureAwait(false) : await AnswerPingsUntilAsync(entering.AsTask()).ConfigureAwait(false);
-        if (turn is { Error: not KvError.None })
+        var turn = await WaitAtGateAsync(_services.Store.Gate.EnterBatchAsync(Requester, DemandOf(batch))).ConfigureAwait(false);
+        DropIfNotAdmitted(turn?.Error);
+        return turn;
+    }
+
+    /// <summary>Waits for a turn. Meanwhile it answers pings, so that the client keeps its session.</summary>
+    private ValueTask<T> WaitAtGateAsync<T>(ValueTask<T> entering) =>
+        entering.IsCompleted ? entering : new ValueTask<T>(AnswerPingsUntilAsync(entering.AsTask()));
+
+    private void DropIfNotAdmitted(KvError? error)
+    {
+        if (error is not (null or KvError.None))
         {
-            Drop("too many requests of the client's tenant are waiting (kv.tenants.max-wait, kv.tenants.max-waiting)");
+            Drop(RequestGate.HasTurns(_services.Store.LocalState) ? TenantQueueFull : "too many large reads are waiting");
         }
         else if (LacksUser)
         {
             Drop(NoUser);                                      // deleted during the wait
         }
-
-        return turn;
     }
 
-    private async Task<Turn?> AnswerPingsUntilAsync(Task<Turn?> entering)
+    private async Task<T> AnswerPingsUntilAsync<T>(Task<T> entering)
     {
         _isWaitingForTurn = true;
         _ = entering.ContinueWith(_ => _wake.Set(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);

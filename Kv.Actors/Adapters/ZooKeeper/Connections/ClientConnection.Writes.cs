@@ -32,7 +32,7 @@ internal sealed partial class ClientConnection
 
         _room.Set();
         var hasTurns = RequestGate.HasTurns(_services.Store.LocalState);
-        using var turn = hasTurns ? await WaitForTurnAsync(_services.Store.Gate.EnterBatchAsync(Requester, DemandOf(batch))).ConfigureAwait(false) : null;
+        using var turn = hasTurns ? await EnterBatchAsync(batch).ConfigureAwait(false) : null;
         var refusals = IsClosed ? [] : Admit(batch, turn);
         for (var start = 0; start < batch.Count && !IsClosed;)
         {

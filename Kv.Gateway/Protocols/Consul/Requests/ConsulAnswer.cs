@@ -59,6 +59,9 @@ internal sealed record ConsulAnswer
     /// <summary>The size of the rendered body; an estimate if it is sent in parts.</summary>
     public long Bytes => Parts?.Bytes ?? Content.Length;
 
+    /// <summary>Whether the body is serialized only while the client reads it.</summary>
+    public bool IsSentInParts => Parts is not null;
+
     /// <summary>The value of <c>X-Consul-Index</c>; 0 omits all query headers.</summary>
     public long Index { get; init; }
 

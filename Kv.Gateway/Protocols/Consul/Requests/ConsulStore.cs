@@ -6,6 +6,7 @@ using Kv.Actors.Admission;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Overload;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
@@ -83,16 +84,23 @@ internal sealed class ConsulStore
     {
         var view = await FindStateAsync(request).ConfigureAwait(false);
         var ranges = rangesIn(view);
-        using (var turn = await EnterReadAsync(request, view, ranges).ConfigureAwait(false))
+        var demand = DemandOf(view, ranges);
+        ConsulAnswer? answer = null;
+        using (var turn = await EnterReadAsync(request, view, demand).ConfigureAwait(false))
         {
-            // With tenants, a blocking query that need not wait is answered in its turn too.
+            // A blocking query that need not wait is answered in its turn too.
             long? index = request.Index == 0 || turn is not null ? VisibleIndex.Of(ranges, view) : null;
             if (index is { } newest && (request.Index == 0 || newest > request.Index))
             {
-                var answer = Respond(view, newest);
+                answer = Respond(view, newest);
                 turn?.EndRead(keys: 0, answer.Bytes);
-                return answer;
             }
+        }
+
+        if (answer is not null)
+        {
+            await EnterResponseAsync(request, view, demand, answer).ConfigureAwait(false);
+            return answer;
         }
 
         var user = view.User;
@@ -105,26 +113,43 @@ internal sealed class ConsulStore
         ConsulAnswer Wake(StoreView state, long index)
         {
             var started = Clock.GetTimestamp();
-            var answer = Respond(state, index);
+            var changed = Respond(state, index);
             _client.Gate.Charge(state.Root, state.User, FirstKeyOf(ranges), Clock.GetElapsedTime(started));
-            return answer;
+            return changed;
         }
     }
 
-    /// <summary>Waits until the gate admits a read of some ranges. Returns null if the read needs no turn.</summary>
-    /// <exception cref="ConsulRefusal">The tenant has too many waiting requests.</exception>
-    public async ValueTask<Turn?> EnterReadAsync(ConsulRequest request, StoreView view, IReadOnlyList<KeyRange> ranges)
+    public static Demand DemandOf(StoreView view, IReadOnlyList<KeyRange> ranges) => new(FirstKeyOf(ranges), ScannedKeys: ranges.Sum(view.Kv.Count));
+
+    /// <summary>Waits until the gate admits a read. Returns null if the read needs no turn.</summary>
+    /// <exception cref="ConsulRefusal">The member is overloaded, or the tenant has too many waiting requests.</exception>
+    public async ValueTask<ReadTurn?> EnterReadAsync(ConsulRequest request, StoreView view, Demand demand)
     {
-        if (!RequestGate.HasTurns(view.Root))
+        if (!RequestGate.MayWait(view.Root, demand))
         {
             return null;
         }
 
-        var requester = _client.RequesterOf(CallerOf(request)) with { User = view.User };
-        var demand = new Demand(FirstKeyOf(ranges), ScannedKeys: ranges.Sum(view.Kv.Count));
-        var turn = await _client.Gate.EnterReadAsync(view.Root, requester, demand).ConfigureAwait(false);
+        var turn = await _client.Gate.EnterReadAsync(view.Root, RequesterOf(request, view), demand).ConfigureAwait(false);
         return turn is { Error: not KvError.None } ? throw ConsulRefusal.Of(turn.Error) : turn;
     }
+
+    /// <summary>Lets few keys with large values wait like many keys. A response that is already rendered has little work left.</summary>
+    private async ValueTask EnterResponseAsync(ConsulRequest request, StoreView view, Demand demand, ConsulAnswer answer)
+    {
+        if (demand.IsLarge || !answer.IsSentInParts)
+        {
+            return;
+        }
+
+        var error = await _client.Gate.EnterResponseAsync(RequesterOf(request, view), answer.Bytes).ConfigureAwait(false);
+        if (error != KvError.None)
+        {
+            throw ConsulRefusal.Of(error);
+        }
+    }
+
+    private Requester RequesterOf(ConsulRequest request, StoreView view) => _client.RequesterOf(CallerOf(request)) with { User = view.User };
 
     private static byte[] FirstKeyOf(IReadOnlyList<KeyRange> ranges) => ranges is [var first, ..] ? first.Key : [];
 
@@ -136,6 +161,8 @@ internal sealed class ConsulStore
 
         public string Origin => $"{ClientAddressOf(request)} (Consul)";
 
+        public CallTime Time => CallTime.Unknown;
+
         public string? Address
         {
             get
@@ -143,6 +170,12 @@ internal sealed class ConsulStore
                 var address = ClientAddressOf(request);
                 return address is null || address.Equals(IPAddress.Loopback) || address.Equals(IPAddress.IPv6Loopback) ? null : address.ToString();
             }
+        }
+
+        public bool TryDisposeAfterResponse(IDisposable held)
+        {
+            request.Http.Response.RegisterForDispose(held);
+            return true;
         }
 
         public async ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root)

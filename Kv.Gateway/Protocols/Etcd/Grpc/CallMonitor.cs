@@ -29,6 +29,9 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
     /// <summary>Finds the user of a slow call.</summary>
     public Func<ICallClient, string?> UserOf { get; init; } = static _ => null;
 
+    /// <summary>Whether an overloaded member refuses a client's next write.</summary>
+    public Func<ICallClient, bool> ShedsWriteOf { get; init; } = static _ => false;
+
     private GrpcMetrics Metrics => metrics;
 
     private ILogger Log => log;
@@ -48,6 +51,12 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
         if (!member.HasCurrentData && MemberStateCheck.ReadsData(path))
         {
             return ErrorMap.Status(KvError.NoLeader);
+        }
+
+        // Here a refusal costs a fraction of what it does after the request is received and decoded. Most transactions write.
+        if (path is "/etcdserverpb.KV/Put" or "/etcdserverpb.KV/Txn" or "/etcdserverpb.KV/DeleteRange" && ShedsWriteOf(client))
+        {
+            return ErrorMap.Status(KvError.RequestTooManyRequests);
         }
 
         var raft = member.Raft;

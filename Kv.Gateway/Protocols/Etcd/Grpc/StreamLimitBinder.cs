@@ -10,7 +10,7 @@ internal sealed class StreamLimitBinder(ServiceBinderBase binder, MemoryAccount 
     /// <inheritdoc/>
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler)
     {
-        if (method.FullName is not ("/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign"))
+        if (!CallContextExtensions.WaitsForLock(method.FullName))
         {
             binder.AddMethod(method, handler);
             return;

@@ -61,6 +61,13 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
     }
 
     /// <inheritdoc/>
+    public bool TryDisposeAfterResponse(IDisposable held)
+    {
+        _http.Response.RegisterForDispose(held);
+        return true;
+    }
+
+    /// <inheritdoc/>
     public void SendHeaders(Metadata headers)
     {
         // JSON responses have fixed headers, so the service's headers are dropped.

@@ -45,7 +45,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         }
 
         var found = authorizer.FindRootAsync(context, linearizable: !request.Serializable);
-        if (!found.IsCompletedSuccessfully || RequestGate.HasTurns(node.PublishedState.Current))
+        if (!found.IsCompletedSuccessfully)
         {
             return ReadLater(found, request, context);
         }
@@ -63,7 +63,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         var query = KvMapper.QueryOf(request);
         if (request.CountOnly)
         {
-            var counted = await RangeInTurnAsync(root, request, context, asked: 0).ConfigureAwait(false);
+            var counted = await CountInTurnAsync(root, request, context).ConfigureAwait(false);
             await responseStream.WriteAsync(Last(root, counted, request, null)).ConfigureAwait(false);
             return;
         }
@@ -71,9 +71,11 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         node.Metrics.Ranges.Add();
         node.Metrics.ServedRequests.Add();
         var pager = RangePager.Begin(root.Kv, query, node.Settings.MaxRequestBytes).OrThrow();
+        var demand = new Demand(request.Key.Memory, ScannedKeys: ChunkKeys) { IsLarge = Demand.Of(root.Kv, request).IsLarge };
         while (true)
         {
-            var chunk = await NextInTurnAsync(root, request, pager, context).ConfigureAwait(false);
+            var chunk = await NextInTurnAsync(root, request, pager, demand, context).ConfigureAwait(false);
+            demand = demand with { IsLarge = false };          // a stream that has started is finished
             if (pager.IsDone)
             {
                 await responseStream.WriteAsync(Last(root, chunk, request, pager)).ConfigureAwait(false);
@@ -140,11 +142,17 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
             throw ErrorMap.Exception(KvError.PermissionDenied);
         }
 
-        using var turn = RequestGate.HasTurns(root) ? await authorizer.EnterReadAsync(context, root, Demand.Of(root.Kv, request)).ConfigureAwait(false) : null;
+        var demand = Demand.Of(root.Kv, request);
         var isEncoded = typeof(TResponse) == typeof(TxnResponseEncoder);
-        var read = KvApplier.ReadTxnEncoded(root.Kv, request, isEncoded ? TxnEvaluator.SmallResponseBytes : long.MaxValue);
-        turn?.EndRead(keys: 0, read.Value?.Size() ?? 0);
-        var response = read.OrThrow();
+        TxnResponseEncoder response;
+        using (var turn = await authorizer.EnterReadAsync(context, root, demand).ConfigureAwait(false))
+        {
+            var read = KvApplier.ReadTxnEncoded(root.Kv, request, isEncoded ? TxnEvaluator.SmallResponseBytes : long.MaxValue);
+            turn?.EndRead(keys: 0, read.Value?.Size() ?? 0);
+            response = read.OrThrow();
+        }
+
+        await authorizer.EnterResponseAsync(context, root, demand, response.Size()).ConfigureAwait(false);
         AppliedOperationMetrics.AddRead(node.Metrics, request, response.Outline);
         node.Status.Stamp(response.Outline.Header);
         return (TResponse)(object)(isEncoded ? response : response.Outline);
@@ -155,23 +163,39 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         var asked = Stopwatch.GetTimestamp();
         var root = (await found.ConfigureAwait(false)).OrThrow();
         authorizer.CheckRange(context, root, request).ThrowIfError();
-        var result = RequestGate.HasTurns(root)
-            ? await RangeInTurnAsync(root, request, context, asked).ConfigureAwait(false)
-            : RangeOf(root, request, context, asked).OrThrow();
-        return Reply(request, result);
+        return await ReadInTurnAsync(root, request, Demand.Of(root.Kv, request), context, asked).ConfigureAwait(false);
     }
 
-    private async ValueTask<RangeResult> RangeInTurnAsync(StoreRoot root, RangeRequest request, ServerCallContext context, long asked)
+    private async ValueTask<RangeResponseEncoder> ReadInTurnAsync(StoreRoot root, RangeRequest request, Demand demand, ServerCallContext context, long asked)
+    {
+        RangeResponseEncoder reply;
+        using (var turn = await authorizer.EnterReadAsync(context, root, demand).ConfigureAwait(false))
+        {
+            reply = Reply(request, RangeOf(root, request, context, asked).OrThrow());
+            turn?.EndRead(reply.Kvs.Length, reply.Size());
+        }
+
+        await authorizer.EnterResponseAsync(context, root, demand, reply.Size()).ConfigureAwait(false);
+        return reply;
+    }
+
+    private async Task<RangeResponseEncoder> SendInTurnAsync(StoreRoot root, Demand demand, RangeResponseEncoder reply, ServerCallContext context)
+    {
+        await authorizer.EnterResponseAsync(context, root, demand, reply.Size()).ConfigureAwait(false);
+        return reply;
+    }
+
+    private async ValueTask<RangeResult> CountInTurnAsync(StoreRoot root, RangeRequest request, ServerCallContext context)
     {
         using var turn = await authorizer.EnterReadAsync(context, root, Demand.Of(root.Kv, request)).ConfigureAwait(false);
-        var result = RangeOf(root, request, context, asked).OrThrow();
-        turn?.EndRead(result.Kvs.Length, Reply(request, result).Size());
+        var result = RangeOf(root, request, context).OrThrow();
+        turn?.EndRead(keys: 0, bytes: 0);
         return result;
     }
 
-    private async ValueTask<RangeResult> NextInTurnAsync(StoreRoot root, RangeRequest request, RangePager pager, ServerCallContext context)
+    private async ValueTask<RangeResult> NextInTurnAsync(StoreRoot root, RangeRequest request, RangePager pager, Demand demand, ServerCallContext context)
     {
-        using var turn = await authorizer.EnterReadAsync(context, root, new Demand(request.Key.Memory, ScannedKeys: ChunkKeys)).ConfigureAwait(false);
+        using var turn = await authorizer.EnterReadAsync(context, root, demand).ConfigureAwait(false);
         var chunk = pager.Next();
         turn?.EndRead(chunk.Kvs.Length, Reply(request, chunk).Size());
         return chunk;
@@ -185,10 +209,20 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
             return GrpcResults.Failed<RangeResponseEncoder>(error);
         }
 
+        var demand = Demand.Of(root.Kv, request);
+        if (RequestGate.MayWait(root, demand))
+        {
+            return ReadInTurnAsync(root, request, demand, context, asked: 0).AsTask();
+        }
+
         var result = RangeOf(root, request, context);
-        return result.Ok
-            ? Task.FromResult(Reply(request, result.Value))
-            : GrpcResults.Failed<RangeResponseEncoder>(result.Error);
+        if (!result.Ok)
+        {
+            return GrpcResults.Failed<RangeResponseEncoder>(result.Error);
+        }
+
+        var reply = Reply(request, result.Value);
+        return Demand.IsLargeResponse(reply.Size()) ? SendInTurnAsync(root, demand, reply, context) : Task.FromResult(reply);
     }
 
     /// <param name="root">The state.</param>

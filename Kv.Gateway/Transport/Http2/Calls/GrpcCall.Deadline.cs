@@ -15,6 +15,9 @@ internal abstract partial class GrpcCall
     private ITimer? _timer;
     private DateTime _deadline = DateTime.MaxValue;
 
+    /// <summary>The client's timeout; null without one.</summary>
+    public TimeLimit? TimeLimit { get; private set; }
+
     /// <inheritdoc/>
     protected override DateTime DeadlineCore => _deadline;
 
@@ -33,6 +36,7 @@ internal abstract partial class GrpcCall
         }
 
         _deadline = DateTime.UtcNow + timeout;
+        TimeLimit = new TimeLimit(_started, timeout);
         if (timeout > TimeSpan.Zero)
         {
             _timer = _method.Clock.CreateTimer(static call => ((GrpcCall)call!).PassDeadline(), this, timeout + _grace, Timeout.InfiniteTimeSpan);

@@ -102,6 +102,9 @@ internal abstract partial class GrpcCall : ServerCallContext
     /// <param name="name">In lower case.</param>
     public string? Header(string name) => Transport.Header(name);
 
+    /// <inheritdoc cref="ICallTransport.TryDisposeAfterResponse"/>
+    public bool TryDisposeAfterResponse(IDisposable held) => Transport.TryDisposeAfterResponse(held);
+
     /// <summary>Handles request data.</summary>
     /// <param name="data">Frames or parts of them; valid only during this call.</param>
     /// <param name="isLast">Whether this is the end of the request stream.</param>

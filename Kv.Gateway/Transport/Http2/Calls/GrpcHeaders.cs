@@ -11,6 +11,9 @@ internal static class GrpcHeaders
 
     private static readonly SearchValues<char> _metadataName = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789-_.");
 
+    /// <summary>An overloaded server sends one refusal thousands of times a second.</summary>
+    private static volatile Encoded? _lastOnly;
+
     /// <summary>Headers sent before the first message.</summary>
     public static byte[] Begin { get; } = new HpackWriter().Status(200).ContentType(ContentType).ToArray();
 
@@ -25,8 +28,22 @@ internal static class GrpcHeaders
         status.StatusCode == StatusCode.OK && trailers is not { Count: > 0 } ? Ok : End(new HpackWriter(), status, trailers);
 
     /// <summary>Headers and status in one block, for a response without messages.</summary>
-    public static byte[] Only(Status status, Metadata? trailers, int httpStatus = 200) =>
-        End(new HpackWriter().Status(httpStatus).ContentType(ContentType), status, trailers);
+    public static byte[] Only(Status status, Metadata? trailers, int httpStatus = 200)
+    {
+        var isPlain = trailers is null && httpStatus == 200;
+        if (isPlain && _lastOnly is { } last && last.Code == status.StatusCode && ReferenceEquals(last.Detail, status.Detail))
+        {
+            return last.Block;
+        }
+
+        var block = End(new HpackWriter().Status(httpStatus).ContentType(ContentType), status, trailers);
+        if (isPlain)
+        {
+            _lastOnly = new Encoded(status.StatusCode, status.Detail, block);
+        }
+
+        return block;
+    }
 
     /// <summary>Adds a header to the metadata that the service sees, unless it belongs to HTTP or gRPC.</summary>
     public static void AddTo(Metadata metadata, string name, string value)
@@ -69,4 +86,6 @@ internal static class GrpcHeaders
 
         return block;
     }
+
+    private sealed record Encoded(StatusCode Code, string Detail, byte[] Block);
 }

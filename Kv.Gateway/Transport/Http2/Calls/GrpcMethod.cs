@@ -18,6 +18,8 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
     /// <summary><c>/package.Service/Method</c>.</summary>
     public string Path { get; } = method.FullName;
 
+    public bool IsUnary { get; } = method.Type == MethodType.Unary;
+
     /// <summary>Records the method's calls.</summary>
     public ICallObserver Observer { get; } = setup.Monitor.Observe(method);
 

@@ -13,6 +13,7 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     private GrpcCall? _call;                                   // null before the call starts and after its release
     private Upload? _upload;
     private int _withheld;                                     // consumed bytes that are not returned to the stream's window while the upload waits
+    private bool _isUnreceived;                                // it counts among the connection's unreceived calls
     private bool _hasBegun;                                    // headers were sent
 
     /// <param name="id">Number of the stream.</param>
@@ -30,9 +31,19 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     /// <inheritdoc/>
     public IFeatureCollection Features => Connection.Context.Features;
 
+    /// <inheritdoc/>
+    public int UnreceivedCalls => Connection.UnreceivedCalls;
+
     public void Begin(GrpcServer server, GrpcMethod method)
     {
         server.Begin(method, this, out var call);
+        Connection.CountCall(isRefused: call is null);
+        if (call is not null && method.IsUnary)
+        {
+            _isUnreceived = true;
+            Connection.CountUnreceived(1);
+        }
+
         _call = call;
         call?.Start();
     }
@@ -40,6 +51,11 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     /// <inheritdoc/>
     public override void Receive(in ReadOnlySequence<byte> data, bool isLast)
     {
+        if (isLast)
+        {
+            EndReceiving();
+        }
+
         if (_call is { } call)
         {
             call.Receive(data, isLast);
@@ -128,6 +144,9 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     }
 
     /// <inheritdoc/>
+    public bool TryDisposeAfterResponse(IDisposable held) => Output.TryDisposeAtEnd(this, held);
+
+    /// <inheritdoc/>
     public void SendHeaders(Metadata headers)
     {
         if (!Interlocked.Exchange(ref _hasBegun, true))
@@ -168,10 +187,19 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     /// <inheritdoc/>
     public void Release()
     {
+        EndReceiving();
         HoldHead(-_headBytes);
         (_headers, _call) = ([], null);                        // the response may wait for a long time, and must not keep the request in memory
         Output.ReleaseRequest();
         Volatile.Read(ref _upload)?.Dispose();
+    }
+
+    private void EndReceiving()
+    {
+        if (Interlocked.Exchange(ref _isUnreceived, false))
+        {
+            Connection.CountUnreceived(-1);
+        }
     }
 
     private void ReplenishWithheld() => Connection.Replenish(this, Interlocked.Exchange(ref _withheld, 0));

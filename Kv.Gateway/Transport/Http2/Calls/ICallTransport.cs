@@ -10,6 +10,9 @@ internal interface ICallClient
     /// <summary>The client's address; null when it is not known.</summary>
     EndPoint? Remote { get; }
 
+    /// <summary>The unary calls on the client's connection whose request has not arrived whole; 0 if the server cannot tell.</summary>
+    int UnreceivedCalls => 0;
+
     /// <summary>A header of the request; null when it is not there.</summary>
     /// <param name="name">In lower case.</param>
     string? Header(string name);
@@ -40,6 +43,9 @@ internal interface ICallTransport : ICallClient
 
     /// <summary>Reports that bytes handed to <see cref="GrpcCall.Receive"/> were consumed, so that the client may send as many more.</summary>
     void Consume(int bytes);
+
+    /// <summary>Has an object disposed when the last byte of the response is sent, or the call is cancelled; false if that is not possible.</summary>
+    bool TryDisposeAfterResponse(IDisposable held) => false;
 
     /// <summary>Sends the response's headers. Without this they go with the first message, or with the status.</summary>
     void SendHeaders(Metadata headers);

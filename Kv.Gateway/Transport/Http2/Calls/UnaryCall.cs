@@ -38,8 +38,10 @@ internal sealed class UnaryMethod<TRequest, TResponse>(
                 return;
             }
 
-            Serve();
-            _method.RecordInlineTime(Requested);
+            if (Serve())
+            {
+                _method.RecordInlineTime(Requested);           // a call that waits has done little here, however long the thread was paused
+            }
         }
 
         /// <summary>Waits for response memory, which is freed when this client or another reads its responses, and then serves the call.</summary>
@@ -55,8 +57,15 @@ internal sealed class UnaryMethod<TRequest, TResponse>(
             }
         }
 
-        private void Serve()
+        /// <returns>Whether the service has returned its response without waiting.</returns>
+        private bool Serve()
         {
+            if (IsAborted)
+            {
+                Fail(new OperationCanceledException());        // the client has left while the call waited for a thread or for memory
+                return false;
+            }
+
             try
             {
                 _answered = handler(_request!, this);
@@ -64,16 +73,17 @@ internal sealed class UnaryMethod<TRequest, TResponse>(
             catch (Exception failure)
             {
                 Fail(failure);
-                return;
+                return false;
             }
 
             if (_answered.IsCompleted)
             {
                 Answer();
-                return;
+                return true;
             }
 
             _answered.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(Answer);
+            return false;
         }
 
         private void Answer()

@@ -1,5 +1,5 @@
-using Kv.Actors.Admission;
 using Kv.Actors.Model;
+using Kv.Actors.Overload;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Replication;
 using Kv.Actors.Tests.Apply;
@@ -7,31 +7,27 @@ using Kv.Persistence.Threading;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
-namespace Kv.Actors.Tests.Admission;
+namespace Kv.Actors.Tests.Overload;
 
 /// <summary>Tests a member with room for four proposals, or for one large one.</summary>
-public sealed class WriteQueueTests
+public sealed class AdmissionQueueTests
 {
-    private const int Small = 2000, Large = 5000;
+    private const int Small = 2000, Large = 5000, Limit = 80;
 
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(7);
 
     private readonly ProposalTable _table = new(new NodeId(1), 0, limit: 100);
     private readonly FakeTimeProvider _clock = new();
     private readonly List<string> _ended = [];
-    private readonly WriteQueue _queue;
+    private readonly AdmissionQueue _queue;
 
-    public WriteQueueTests()
-    {
-        _queue = new WriteQueue(_table, maxProposals: 4, maxBytes: Large, _timeout, _clock, new InlineExecutor());
-        _table.Taken = _queue.Wake;
-    }
+    public AdmissionQueueTests() =>
+        _queue = new AdmissionQueue(new WriteWindow(_table, maxProposals: 4, maxBytes: Large, _clock), Limit, _timeout, _clock, new InlineExecutor());
 
     [Fact]
     public void Large_writes_run_in_order_and_small_ones_pass_them()
     {
         Add(Large, "A B C");
-        Assert.True(_queue.LetsSmallPass());
         Add(Small, "d");
         Assert.Equal(["A", "d"], _ended);
 
@@ -45,7 +41,7 @@ public sealed class WriteQueueTests
         Add(Small, "a b c d e");
         Add(Large, "F");
         Add(Small, "g");
-        Assert.False(_queue.LetsSmallPass());
+        Assert.Equal(3, _queue.Count);
 
         foreach (var next in (string[])["e", "F", "g"])
         {
@@ -65,26 +61,49 @@ public sealed class WriteQueueTests
         _clock.Advance(_timeout - TimeSpan.FromTicks(1));
         Assert.Equal(1, _queue.Count);
 
-        _clock.Advance(TimeSpan.FromTicks(1));
+        _clock.Advance(TimeSpan.FromMilliseconds(20));
         ApplyOldest();
-        Assert.Equal(["A", "C Canceled", "D Canceled", "B Timeout"], _ended);
-        Assert.True(_queue.IsClear);
+        Assert.Equal(["A", "C Cancelled", "D Cancelled", "B Stalled"], _ended);
+        Assert.True(_queue.LetsPass(CallTime.Patient));
+    }
+
+    [Fact]
+    public void A_write_whose_deadline_has_passed_on_its_way_is_not_proposed_although_there_is_room()
+    {
+        var late = new CallTime(MayGiveUp: true, Timeout: _timeout, Age: _timeout);
+
+        Assert.False(_queue.LetsPass(late));
+        Add(Small, "a", time: late);
+        Add(Small, "b", time: late with { Age = _timeout - TimeSpan.FromTicks(1) });
+
+        Assert.Equal(["a Expired", "b"], _ended);
+    }
+
+    [Fact]
+    public void A_full_queue_refuses_the_loud_client_and_takes_a_few_writes_of_others()
+    {
+        Add(Small, string.Join(' ', Enumerable.Repeat("a", Limit)));
+        _ended.Clear();
+
+        Add(Small, "a b b b b b b b b b c c c");
+
+        Assert.Equal(["a Full", "b Full", "c Full"], _ended);
     }
 
     private void ApplyOldest() => _table.Take(_table.Waiting()[0].Id);
 
-    private void Add(int bytes, string names, CancellationTokenSource? client = null)
+    private void Add(int bytes, string names, CancellationTokenSource? client = null, CallTime time = default)
     {
         foreach (var name in names.Split(' '))
         {
-            _queue.Add(name, isLarge: bytes == Large, reason => Resume(name, bytes, reason), client?.Token ?? CancellationToken.None);
+            _queue.Add(new TestWaiter(name, bytes, time, client?.Token ?? CancellationToken.None) { Resumed = (_, result) => Resume(name, bytes, result) });
         }
     }
 
-    private void Resume(string name, int bytes, KvError reason)
+    private void Resume(string name, int bytes, WaitResult result)
     {
-        _ended.Add(reason == KvError.None ? name : $"{name} {reason}");
-        if (reason == KvError.None)
+        _ended.Add(result == WaitResult.Start ? name : $"{name} {result}");
+        if (result == WaitResult.Start)
         {
             TestRequests.Waiting<PutResponse>(_table, TestRequests.Put(name, new string('v', bytes)));
         }

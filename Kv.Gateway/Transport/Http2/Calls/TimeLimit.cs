@@ -1,0 +1,10 @@
+using System.Diagnostics;
+
+namespace Kv.Gateway.Http2.Calls;
+
+/// <summary>The timeout that a client has set for a call. Unlike a deadline, it does not depend on the wall clock.</summary>
+/// <param name="Started">Timestamp at which the call's headers arrived.</param>
+internal readonly record struct TimeLimit(long Started, TimeSpan Timeout)
+{
+    public TimeSpan Elapsed => Stopwatch.GetElapsedTime(Started);
+}

@@ -1,0 +1,171 @@
+using Kv.Actors.Overload;
+using Xunit;
+
+namespace Kv.Actors.Tests.Overload;
+
+/// <summary>Runs surges and bursts against a <see cref="ModelMember"/>.</summary>
+public sealed class SurgeModelTests
+{
+    private const int Deadline = 2000;
+
+    private readonly ModelMember _member = new();
+    private readonly List<(WaitResult Result, long Delay)> _loud = [], _quiet = [];
+
+    private int Answers => _loud.Count(static call => call.Result == WaitResult.Start);
+
+    [Theory]
+    [InlineData(2, 1, true)]
+    [InlineData(3, 1, false)]
+    [InlineData(2, 3, true)]
+    public void A_surge_is_served_at_the_capacity_beside_a_quiet_client_and_then_ends(int factor, int tries, bool tellsTimeout)
+    {
+        _member.WritesPerSecond = 2000;
+        Offer(seconds: 15, perMillisecond: 2 * factor, tries, tellsTimeout);
+
+        Assert.InRange(Answers, 0.9 * 15 * 2000, 15 * 2000);
+        Assert.InRange(_member.Wasted, 0, 2000);
+        Assert.Contains(_loud, static call => call.Result == WaitResult.Shed);
+        Assert.All(_quiet, static call => Assert.Equal(WaitResult.Start, call.Result));
+        Assert.InRange(_quiet.Max(static call => call.Delay), 1, 250);
+        Assert.Equal("l", _member.Queue.Report!.Client);
+
+        Offer(seconds: 5, perMillisecond: 1, tries, tellsTimeout);
+        _loud.Clear();
+        Offer(seconds: 3, perMillisecond: 1, tries, tellsTimeout);
+        Assert.All(_loud, static call => Assert.Equal(WaitResult.Start, call.Result));
+        Assert.True(_member.Queue.LetsPass(CallTime.Unknown));
+    }
+
+    [Fact]
+    public void A_surge_is_served_when_a_slow_disk_is_the_bottleneck()
+    {
+        _member.SyncMilliseconds = 200;
+        _member.WritesPerSecond = 1e6;
+        const double Capacity = (8 << 20) / ModelMember.Bytes / 0.4;       // the memory for proposals, once in two syncs
+
+        Offer(seconds: 15, perMillisecond: 30, tries: 1, tellsTimeout: true);
+
+        Assert.True(Answers > 0.7 * 15 * Capacity, $"{Answers} answers");
+        Assert.All(_quiet, static call => Assert.Equal(WaitResult.Start, call.Result));
+        Assert.Equal(Shortage.Disk, _member.Queue.Report!.Shortage);
+    }
+
+    [Theory]
+    [InlineData(600, 1)]
+    [InlineData(3000, 1)]
+    [InlineData(50_000, 200)]
+    public void Callers_that_wait_for_their_answers_are_not_refused(int writesPerSecond, int syncMilliseconds)
+    {
+        _member.WritesPerSecond = writesPerSecond;
+        _member.SyncMilliseconds = syncMilliseconds;
+
+        StartCallers(1000);
+        _member.Run(15_000);
+
+        Assert.Equal(_loud.Count, Answers);
+        Assert.Null(_member.Queue.Report);
+    }
+
+    [Fact]
+    public void The_window_grows_until_a_slow_disk_syncs_all_callers_together()
+    {
+        _member.WritesPerSecond = 1e6;
+        _member.SyncMilliseconds = 100;
+
+        StartCallers(2000);
+        _member.Run(3000);
+
+        Assert.InRange(_loud.TakeLast(2000).Max(static call => call.Delay), 100, 250);
+    }
+
+    [Fact]
+    public void Callers_that_a_long_stall_has_made_late_recover()
+    {
+        StartCallers(2000);
+        Stall(5000);
+        _member.Run(5000);
+        _loud.Clear();
+
+        _member.Run(3000);
+
+        Assert.Equal(_loud.Count, Answers);
+    }
+
+    [Fact]
+    public void A_stall_refuses_no_caller_that_can_wait_for_it_although_others_give_up()
+    {
+        _member.WritesPerSecond = 10_000;
+        _member.SyncMilliseconds = 2000;
+        _member.Run(2000, Send);
+        _member.SyncMilliseconds = 1;
+        _member.Run(3000, Send);
+
+        Assert.Contains(_quiet, static call => call.Result != WaitResult.Start);
+        Assert.Equal(_loud.Count, Answers);
+
+        void Send()
+        {
+            _member.Write("l", 3000, (result, delay) => _loud.Add((result, delay)));
+            _member.Write("q", 500, (result, delay) => _quiet.Add((result, delay)));
+        }
+    }
+
+    [Fact]
+    public void An_import_that_takes_longer_than_the_request_timeout_is_completed()
+    {
+        for (var i = 0; i < 40_000; i++)
+        {
+            _member.Write("l", 60_000, (result, delay) => _loud.Add((result, delay)));
+        }
+
+        _member.Run(15_000);
+
+        Assert.Equal(40_000, Answers);
+    }
+
+    private void Stall(int milliseconds)
+    {
+        _member.SyncMilliseconds = milliseconds;
+        _member.Run(milliseconds);
+        _member.SyncMilliseconds = 1;
+    }
+
+    private void StartCallers(int callers)
+    {
+        for (var caller = 0; caller < callers; caller++)
+        {
+            Repeat($"{caller % 4}");
+        }
+
+        void Repeat(string client) => _member.Write(client, Deadline, (result, delay) =>
+        {
+            _loud.Add((result, delay));
+            Repeat(client);
+        });
+    }
+
+    private void Offer(int seconds, int perMillisecond, int tries, bool tellsTimeout)
+    {
+        _member.Run(seconds * 1000, () =>
+        {
+            for (var i = 0; i < perMillisecond; i++)
+            {
+                Try(tries);
+            }
+
+            if (_member.Milliseconds % 100 == 0)
+            {
+                _member.Write("q", Deadline, (result, delay) => _quiet.Add((result, delay)));
+            }
+        });
+
+        void Try(int left) => _member.Write("l", Deadline, tellsTimeout: tellsTimeout, ended: (result, delay) =>
+        {
+            _loud.Add((result, delay));
+            if (result != WaitResult.Start && left > 1)
+            {
+                Try(left - 1);
+            }
+        });
+    }
+}
