@@ -1,4 +1,6 @@
 using System.Net;
+using Kv.Actors.Model;
+using Kv.Actors.Overload;
 using Kv.Actors.Settings;
 using Kv.Gateway.Config;
 using Kv.Gateway.Diagnosis.Findings;
@@ -46,6 +48,8 @@ internal sealed class HealthMeter
         health.Settings.Add(SharedSettings.Of(settings));
         health.ElectionTimeoutMs = settings.ElectionTimeout.TotalMilliseconds;
         health.LostValuesEnd = node.LostValuesEnd;
+        health.WriteOverload = FiguresOf(node.Gate.WriteOverload);
+        health.ReadOverload = FiguresOf(node.Gate.ReadOverload);
         health.HasBackup = settings.Backup.Directory.Length > 0 || settings.ContinuousBackup.To.Length > 0;
         health.IsBackupOld = metrics.BackupInterval.Value > 0 && metrics.BackupAge.Value > 2 * metrics.BackupInterval.Value;
         health.Certificates.Add(metrics.CertificateEnd.Read().Select(end => CertificateOf(end.Label, end.Value)));
@@ -57,6 +61,14 @@ internal sealed class HealthMeter
     private static IEnumerable<PortFigures> PortsOf(IEnumerable<KvUrl> urls, TlsSettings tls, bool isPeer) => urls
         .Where(static url => !url.IsUnix && url.Host != "localhost" && !IPAddress.IsLoopback(url.Address ?? IPAddress.Any))
         .Select(url => new PortFigures { Url = $"{url}", IsPeer = isPeer, HasTls = url.IsTls, NeedsCertificate = tls.IsMutual });
+
+    private OverloadFigures? FiguresOf(OverloadReport? report) => report is null ? null : new OverloadFigures
+    {
+        LostShare = report.LostShare,
+        Shortage = report.Shortage.ToString().ToLowerInvariant(),
+        Client = report.Client,
+        SecondsAgo = MonotonicTime.Now(_context.Clock).Since(report.At).TotalSeconds,
+    };
 
     private CertificateFigures CertificateOf(string use, double end)
     {

@@ -128,6 +128,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file handles in use"
           description: It will refuse client connections. Raise LimitNOFILE, or find the client that opens so many connections.
+      - alert: KvOverloaded
+        expr: kvactors_overload_ratio > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses or misses {{ $value | humanizePercentage }} of its waiting requests; bottleneck: {{ $labels.shortage }}"
+          description: "kvactors status names the client that sends the most. See \"Overload\" in docs/operating/operations.md."
       - alert: KvBackupOld
         # The age does not depend on the member's date. Release 0.1.0 only has the timestamp.
         expr: (kvactors_backup_age_seconds or time() - kvactors_backup_newest_timestamp_seconds) > 2 * (kvactors_backup_interval_seconds > 0)

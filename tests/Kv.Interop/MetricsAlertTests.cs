@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Interop.SmallMachines;
 using Kv.Interop.Tenants;
 using Kv.Testing;
 using Kv.Testing.Network;
@@ -271,6 +272,26 @@ public sealed partial class MetricsAlertTests : IDisposable
         (await Command.RunAsync("promtool", ["test", "rules", test])).Succeeded();
     }
 
+    [InteropFact("prometheus", "memory-limit")]
+    public async Task An_alert_fires_and_status_names_the_client_when_a_member_is_overloaded()
+    {
+        using var limit = new CpuLimit(millicores: 100);
+        await using var server = await KvServer.StartUnderAsync(limit.Launcher);
+        await using var prometheus = await StartPrometheusAsync([server.Endpoint]);
+        using var loud = new StoreClient(server, address: "127.0.0.7");
+        using var over = new CancellationTokenSource();
+        var callers = Enumerable.Range(0, 2000).Select(caller => FloodAsync(loud, caller, over.Token)).ToList();
+
+        await prometheus.FiredAsync("KvOverloaded");
+        var status = await server.RunAsync("kvactors status || true");
+        await over.CancelAsync();
+        await Task.WhenAll(callers);
+
+        var words = string.Join(' ', status.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+        Assert.True(words.Contains("Busiest client: ipv4:127.0.0.7", StringComparison.Ordinal), status);
+        Assert.InRange(await loud.CountIntactAsync(pageKeys: 100), 1, callers.Count);
+    }
+
     /// <summary>Each alert in the file is covered by a test above.</summary>
     [Fact]
     public void Every_alert_is_made_to_fire()
@@ -286,6 +307,16 @@ public sealed partial class MetricsAlertTests : IDisposable
     /// <summary>Starts Prometheus with the minutes in the rules shortened to seconds.</summary>
     private static async Task<PrometheusServer> StartPrometheusAsync(IEnumerable<string> targets) =>
         await PrometheusServer.StartAsync(Minutes.Replace(await File.ReadAllTextAsync(In("alerts.yaml")), "$1s"), targets);
+
+    private static async Task FloodAsync(StoreClient client, int caller, CancellationToken over)
+    {
+        var put = StoreClient.PutOf(StoreClient.Key(caller), valueBytes: 10_000);
+        while (!over.IsCancellationRequested)
+        {
+            using var call = client.Keys.PutAsync(put, deadline: DateTime.UtcNow.AddSeconds(1), cancellationToken: CancellationToken.None);
+            await ((Task)call.ResponseAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
 
     private static string In(string file) => Path.Combine(KvServer.Repository(), "build", "monitoring", file);
 

@@ -14,6 +14,7 @@ internal static class FindingRules
         [
             .. MemberRules.Find(cluster),
             .. AlarmRules.Find(cluster),
+            .. OverloadRules.Find(cluster),
             .. LimitRules.Find(cluster),
             .. SpeedRules.Find(cluster),
             .. TenantFindingRules.Find(cluster),

@@ -46,6 +46,7 @@ internal sealed record LimitKind(string Name, string Title, bool IsBytes, string
         new("proposals", "waiting proposals", IsBytes: false, Overload) { IsQueue = true },
         new("proposal-bytes", "memory for waiting proposals", IsBytes: true, Overload) { IsQueue = true },
         new("queued-writes", "queue of writes", IsBytes: false, Overload) { IsQueue = true },
+        new("queued-reads", "queue of large reads", IsBytes: false, "Let the clients list less at once, or use more CPU.") { IsQueue = true },
         new("unapplied-entries", "queue of unapplied entries", IsBytes: false, Overload) { IsQueue = true },
     ];
 

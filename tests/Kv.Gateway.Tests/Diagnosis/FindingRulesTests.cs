@@ -36,6 +36,7 @@ public sealed partial class FindingRulesTests
         ["KvMemberReplaced"] = ("member-replaced", WithMetricOf("KvMemberReplaced")),
         ["KvCertificateEnds"] = ("peer-ca-certificate", With(new() { Certificates = { new CertificateFigures { Use = "peer-ca", SecondsLeft = 1e6 } } })),
         ["KvFilesNearlyUsedUp"] = ("files-limit", Using("files", 81)),
+        ["KvOverloaded"] = ("overload", With(new() { WriteOverload = new() { LostShare = 0.5, Shortage = "cpu", Client = "ipv4:10.0.0.7" } })),
         ["KvBackupOld"] = ("backup-old", Reporting(new() { UptimeMs = 3_600_000, Health = new() { IsBackupOld = true } })),
         ["KvBackupsOfOtherHistory"] = ("backup-other-history", WithMetricOf("KvBackupsOfOtherHistory")),
         ["KvContinuousBackupBehind"] = ("continuous-backup-behind", Uploading(new() { LagMs = 181_000 })),
@@ -107,6 +108,21 @@ public sealed partial class FindingRulesTests
 
         Assert.Equal(_cases[name].Ids, string.Join(' ', ids));
         Assert.All(ids, id => Assert.Contains($"`{id}`", manual, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_present_overload_is_a_failure_that_names_the_bottleneck_and_the_client()
+    {
+        var ended = new OverloadFigures { LostShare = 0.9, Shortage = "cpu", SecondsAgo = 20 };
+        var present = new OverloadFigures { LostShare = 0.5, Shortage = "leader", Client = "ipv4:10.0.0.7" };
+
+        var finding = Assert.Single(FindingRules.Find(With(new() { ReadOverload = ended, WriteOverload = present })));
+        var earlier = Assert.Single(FindingRules.Find(With(new() { ReadOverload = ended })));
+
+        Assert.Equal(("failure", "Busiest client: ipv4:10.0.0.7."), (finding.SeverityName, finding.Detail));
+        Assert.Contains("is overloaded: 50 % of its waiting writes", finding.Summary, StringComparison.Ordinal);
+        Assert.StartsWith("It waits for the leader.", finding.Advice, StringComparison.Ordinal);
+        Assert.Equal("warning", earlier.SeverityName);
     }
 
     [Fact]

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Interop.SmallMachines;
 
-/// <summary>Sends a member with 256 MiB requests that take many times their size once they are decoded. Disposing it checks that it has never run out.</summary>
+/// <summary>Sends a member with 256 MiB requests that take many times their size once they are decoded.</summary>
 [Heavy]
 [SystemTier(Suite.Operations)]
 public sealed class BadInputTests : IDisposable
