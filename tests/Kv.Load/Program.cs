@@ -11,6 +11,7 @@ using Kv.Load.Figures;
 using Kv.Load.Latency;
 using Kv.Load.Nodes;
 using Kv.Load.Servers;
+using Kv.Load.Surge;
 using Kv.Load.Tenants;
 using Kv.Load.Workloads;
 
@@ -272,6 +273,7 @@ return await new RootCommand($"Load generator for anything that speaks the etcd 
     compare,
     FiguresCommand.Create(rounds, dataRoot),
     NodesCommand.Create(gateway, baseline, flags, members, dataRoot),
+    new SurgeCommand(gateway, baseline, flags, members, dataRoot).Create(),
     LatencyCommand.Create(rounds, gateway, baseline, flags, dataRoot),
     run,
     beside,

@@ -41,6 +41,30 @@ internal static class Charts
         return Export(chart);
     }
 
+    /// <summary>Draws the answers within the deadline against the offered load. Both are multiples of each server's own capacity.</summary>
+    public static string Surge(IEnumerable<(string Server, double Offered, double Answered)> points, string conditions)
+    {
+        var chart = Create("Answers under overload", conditions);
+        foreach (var server in points.GroupBy(static point => point.Server))
+        {
+            var marker = chart.Series.Count == 0 ? MarkerType.Circle : MarkerType.Square;
+            AddLine(chart, server.Key, server.Select(static point => new DataPoint(100 * point.Offered, 100 * point.Answered)), marker);
+        }
+
+        chart.Axes.Add(new LinearAxis { Position = AxisPosition.Bottom, Title = "Offered load, % of its capacity", Minimum = 0, MaximumPadding = 0.02 });
+        chart.Axes.Add(new LinearAxis
+        {
+            Position = AxisPosition.Left,
+            Title = "Answered in time, % of its capacity",
+            AxisTitleDistance = 10,
+            Minimum = 0,
+            MaximumPadding = 0.1,
+            MajorGridlineStyle = LineStyle.Solid,
+            MajorGridlineColor = Grid,
+        });
+        return Export(chart);
+    }
+
     /// <summary>Draws the slowest puts against time, with a line for each server and a mark for each event.</summary>
     public static string OverTime(IReadOnlyList<Timeline> timelines)
     {

@@ -69,6 +69,13 @@ internal sealed class GrpcConnection : IDisposable
         set => Volatile.Write(ref _reading, value);
     }
 
+    /// <summary>The timeout that the server is told for each call; null for none. The caller cancels a call that exceeds it.</summary>
+    public TimeSpan? Timeout
+    {
+        get => _headers.Timeout;
+        set => _headers.Timeout = value;
+    }
+
     /// <summary>Connects, in plain text with prior knowledge, and starts reading.</summary>
     /// <param name="endpoint">The server's loopback address.</param>
     /// <param name="access">TLS and the token of each call.</param>

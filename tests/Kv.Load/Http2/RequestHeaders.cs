@@ -11,6 +11,9 @@ internal sealed class RequestHeaders(string authority, bool isSecure = false, st
 {
     private readonly Dictionary<string, int> _inserted = [];
 
+    /// <summary>The timeout of each call; null for none.</summary>
+    public TimeSpan? Timeout { get; set; }
+
     /// <summary>Appends the block for a call of <paramref name="path"/>.</summary>
     public void Write(FrameBuffer buffer, string path)
     {
@@ -21,6 +24,11 @@ internal sealed class RequestHeaders(string authority, bool isSecure = false, st
         WriteField(buffer, "content-type", 31, "application/grpc");
         WriteField(buffer, "te", 0, "trailers");
         WriteField(buffer, "user-agent", 58, "kv-load");
+        if (Timeout is { } timeout)
+        {
+            WriteField(buffer, "grpc-timeout", 0, $"{(long)timeout.TotalMilliseconds}m");
+        }
+
         if (token is not null)
         {
             WriteField(buffer, "token", 0, token);
