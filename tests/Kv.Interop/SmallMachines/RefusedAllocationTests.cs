@@ -53,6 +53,7 @@ public sealed class RefusedAllocationTests(ITestOutputHelper output) : IDisposab
             }
         });
         await sorting;
+        await Eventually.HoldsAsync(async () => !server.IsRunning || await AnswersAsync(server));      // the sorts fail before an exit is complete
         var hasStopped = !server.IsRunning;
         if (hasStopped)
         {
@@ -74,7 +75,7 @@ public sealed class RefusedAllocationTests(ITestOutputHelper output) : IDisposab
 
         var isShort = server.Log.Contains("OutOfMemory", StringComparison.Ordinal) || server.Log.Contains("Insufficient memory", StringComparison.Ordinal);
         output.WriteLine($"seed {seed}: stopped {hasStopped}, out of memory {isShort}, {_reads} reads, {_errors} errors, {_acknowledged.Count} values");
-        Assert.True(_acknowledged.Count > Readers, "No put was acknowledged after the burst.");
+        Assert.True(_acknowledged.Count > Readers, $"No put was acknowledged after the burst. The log ends with:\n{server.LogTail(40)}");
     }
 
     /// <summary>Calls that fail at the same time may log their errors after the reason.</summary>
@@ -128,6 +129,13 @@ public sealed class RefusedAllocationTests(ITestOutputHelper output) : IDisposab
         var response = await client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8(key) });
         Assert.True(response.Kvs is [var read] && read.Value.Span.SequenceEqual(_acknowledged[key].Span), $"{key} has wrong bytes");
         Interlocked.Increment(ref _reads);
+    }
+
+    private async Task<bool> AnswersAsync(KvServer server)
+    {
+        var errors = _errors;
+        await WithClientsAsync(server, 1, (client, _) => UnlessRefusedAsync(1, async _ => await client.RangeAsync(new RangeRequest { Key = _small })));
+        return _errors == errors;
     }
 
     /// <summary>A response that cannot be parsed is wrong too, and is no refusal.</summary>
