@@ -15,7 +15,7 @@ public partial class ErrorTextTests
     [Fact]
     public void Every_error_has_the_code_and_text_that_the_manual_lists()
     {
-        var sent = Errors(Sent, "Kv.Gateway/Frontend/ErrorMap.cs");
+        var sent = Errors(Sent, "Kv.Gateway/Transport/Grpc/ErrorMap.cs");
         Assert.True(sent.Count > 70, $"only {sent.Count} errors were found in ErrorMap.cs");
         Assert.Equal(Errors(Documented, "docs/reference/semantics/errors.md"), sent);
     }

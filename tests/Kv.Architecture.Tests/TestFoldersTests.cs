@@ -29,7 +29,6 @@ public class TestFoldersTests
         ("Kv.Persistence/Journal/Log/", "Kv.Persistence.Journal"),
         ("Kv.Persistence/Journal/", "Kv.Persistence.Plugins"),
         ("Kv.Persistence/SnapshotStore/", "Kv.Persistence.Plugins"),
-        ("Kv.Gateway/Frontend/ErrorMap.cs", "Kv.Gateway.Grpc"),
         ("Kv.Gateway/Protocols/Status/", "Kv.Gateway.Http"),
         ("tests/Kv.Gateway.Tests/Protocols/Status/", "Kv.Gateway.Tests.Http"),
         ("Kv.Gateway/Diagnosis/Log.Findings.cs", "Kv.Gateway.Logging"),

@@ -1,7 +1,7 @@
 namespace Kv.Actors.Model;
 
 /// <summary>
-/// The closed list of failures that a client can cause or encounter. Codes and exact texts are in <c>Kv.Gateway/Frontend/ErrorMap.cs</c>;
+/// The closed list of failures that a client can cause or encounter. Codes and exact texts are in <c>Kv.Gateway/Transport/Grpc/ErrorMap.cs</c>;
 /// docs/reference/semantics/errors.md explains them.
 /// </summary>
 public enum KvError

@@ -1,7 +1,6 @@
 using Kv.Actors.Model;
-using Kv.Gateway.Grpc;
 
-namespace Kv.Gateway;
+namespace Kv.Gateway.Grpc;
 
 /// <summary>Converts results of the node to results of gRPC methods.</summary>
 internal static class GrpcResults
