@@ -108,11 +108,11 @@ public sealed class LeakingClientTests : IDisposable
         foreach (var (port, requests) in ports)
         {
             await Task.WhenAll(Enumerable.Range(0, Share - 4).Select(_ => TryOpenAsync(port, requests)));
+            await member.Server.LogHasAsync("disconnecting a client");     // the lists start one after the other, so the connections must stay open
             await AssertOthersServedAsync(member);
             Dispose();
         }
 
-        await member.Server.LogHasAsync("disconnecting a client");
         using var leaker = new StoreClient(member.Server, Leaker);
         await AssertRefusedAsync("too many unread responses", LeakSnapshotsAsync(leaker), StatusCode.Unavailable);
         await AssertOthersServedAsync(member);
