@@ -21,7 +21,7 @@ internal sealed class QuietClient(GrpcConnection connection)
     public bool HasLostLease { get; private set; }
 
     /// <summary>Of the puts and gets. One that has failed counts with the time that it took.</summary>
-    public double P99Ms => _latencies.Quantile(0.99) / 1e6;
+    public double P99Ms => _latencies.Quantile(0.99) / 1e3;
 
     public async Task RunAsync(Task until)
     {
