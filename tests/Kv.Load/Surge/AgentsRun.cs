@@ -34,6 +34,7 @@ internal sealed class AgentsRun(Target server, int agents, TimeSpan deadline)
         var clock = Stopwatch.StartNew();
         await Parallel.ForAsync(0, agents, new ParallelOptions { MaxDegreeOfParallelism = atOnce }, async (agent, cancel) =>
         {
+            var jitter = new Random(agent);
             while (clock.Elapsed < limit)
             {
                 if (await TryListAsync(agent))
@@ -42,7 +43,7 @@ internal sealed class AgentsRun(Target server, int agents, TimeSpan deadline)
                     return;
                 }
 
-                await Task.Delay(Random.Shared.Next(500, 1500), cancel);
+                await Task.Delay(jitter.Next(500, 1500), cancel);
             }
         });
         return (clock.Elapsed, ready);

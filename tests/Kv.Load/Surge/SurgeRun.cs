@@ -12,7 +12,7 @@ internal sealed class SurgeRun(Target server, SurgePlan plan)
     private const int Keys = 3000, ListKeys = 1000, ConnectionsPerMember = 4, PeriodSeconds = 5, MaxRecoverySeconds = 30;
     private const double OrdinaryFactor = 0.3;
 
-    private long _answered, _failed, _running;
+    private long _calls, _answered, _failed, _running;
 
     /// <summary>Stores the keys that the lists read.</summary>
     public static async Task FillAsync(Target server, int valueBytes)
@@ -128,7 +128,8 @@ internal sealed class SurgeRun(Target server, SurgePlan plan)
     private async Task CallAsync(GrpcConnection connection)
     {
         var path = plan.Lists ? Range : Put;
-        var request = plan.Lists ? ListOf(Random.Shared.Next(Keys - ListKeys), ListKeys) : PutOf(Random.Shared.Next(Keys), plan.ValueBytes);
+        var position = Interlocked.Increment(ref _calls) * 7919;     // a prime, so that the calls spread over all keys
+        var request = plan.Lists ? ListOf((int)(position % (Keys - ListKeys)), ListKeys) : PutOf((int)(position % Keys), plan.ValueBytes);
         Interlocked.Increment(ref _running);
         var isAnswered = false;
         for (var attempt = 0; attempt < plan.Tries && !isAnswered; attempt++)
