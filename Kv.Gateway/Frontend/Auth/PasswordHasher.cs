@@ -34,6 +34,7 @@ internal sealed class PasswordHasher : IDisposable
     private readonly BlockingCollection<Action> _priorityWork = new(MaxPriorityWaiting);
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
     private readonly ConditionalWeakTable<AuthLogin, byte[]> _verified = [];
+    private readonly ConditionalWeakTable<AuthLogin, Check> _latest = [];
     private readonly Lazy<string> _anyHash;
     private readonly Lock _gate = new();
     private bool _started;
@@ -61,29 +62,20 @@ internal sealed class PasswordHasher : IDisposable
             return Task.FromResult<bool?>(true);
         }
 
-        return RunAsync<bool?>(
-            () =>
-            {
-                if (cancel.IsCancellationRequested)
-                {
-                    return null;
-                }
+        if (login is null)
+        {
+            return CheckAsync(password, digest, login, cancel);
+        }
 
-                if (IsVerified(login, digest))
-                {
-                    return true;                               // many clients of one user have arrived together
-                }
+        using var locked = _gate.EnterScope();
+        if (_latest.TryGetValue(login, out var latest) && !latest.Result.IsCompleted && CryptographicOperations.FixedTimeEquals(digest, latest.Digest))
+        {
+            return VerifyAfterAsync(latest, password, login, cancel);
+        }
 
-                var hash = login is { Hash.IsEmpty: false } ? login.Hash.ToStringUtf8() : null;
-                if (!Matches(password, hash ?? _anyHash.Value) || hash is null)   // in this order, so that a missing password takes as long as a wrong password
-                {
-                    return false;
-                }
-
-                _verified.AddOrUpdate(login!, digest);
-                return true;
-            },
-            refused: null);
+        var check = new Check(digest, CheckAsync(password, digest, login, cancel));
+        _latest.AddOrUpdate(login, check);
+        return check.Result;
     }
 
     /// <summary>Stops the threads; waiting callers are refused.</summary>
@@ -109,6 +101,33 @@ internal sealed class PasswordHasher : IDisposable
 
     private bool IsVerified(AuthLogin? login, byte[] digest) =>
         login is not null && _verified.TryGetValue(login, out var known) && CryptographicOperations.FixedTimeEquals(digest, known);
+
+    /// <summary>Waits for a running check of the same password, without a thread. Only its success is shared.</summary>
+    private async Task<bool?> VerifyAfterAsync(Check running, string password, AuthLogin login, CancellationToken cancel)
+    {
+        var result = await running.Result.ConfigureAwait(false);
+        return result == true || _isEnded ? result : await CheckAsync(password, running.Digest, login, cancel).ConfigureAwait(false);
+    }
+
+    private Task<bool?> CheckAsync(string password, byte[] digest, AuthLogin? login, CancellationToken cancel) =>
+        RunAsync<bool?>(() => cancel.IsCancellationRequested ? null : Verify(password, digest, login), refused: null);
+
+    private bool Verify(string password, byte[] digest, AuthLogin? login)
+    {
+        if (IsVerified(login, digest))
+        {
+            return true;                                       // while this check waited
+        }
+
+        var hash = login is { Hash.IsEmpty: false } ? login.Hash.ToStringUtf8() : null;
+        if (!Matches(password, hash ?? _anyHash.Value) || hash is null)   // in this order, so that a missing password takes as long as a wrong password
+        {
+            return false;
+        }
+
+        _verified.AddOrUpdate(login!, digest);
+        return true;
+    }
 
     private Task<T> RunAsync<T>(Func<T> work, T refused)
     {
@@ -171,4 +190,6 @@ internal sealed class PasswordHasher : IDisposable
             work();
         }
     }
+
+    private sealed record Check(byte[] Digest, Task<bool?> Result);
 }

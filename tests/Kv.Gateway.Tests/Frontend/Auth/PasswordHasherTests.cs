@@ -46,16 +46,28 @@ public sealed class PasswordHasherTests
         Assert.False(await passwords.VerifyAsync("", null));
     }
 
-    /// <summary>A thousand checks of this cost would take minutes.</summary>
+    /// <summary>So many checks would take minutes. They must also stay out of the queue, whose threads hardly run on a busy machine.</summary>
     [Fact]
     public async Task Logins_of_one_user_that_arrive_together_share_the_first_check()
     {
         using var passwords = new PasswordHasher(11);
         var login = Login((await passwords.HashAsync("secret"))!);
 
-        var logins = Enumerable.Range(0, 1000).Select(_ => passwords.VerifyAsync("secret", login)).ToList();
+        var logins = Enumerable.Range(0, 2 * PasswordHasher.MaxWaiting).Select(_ => passwords.VerifyAsync("secret", login)).ToList();
 
         Assert.All(await Task.WhenAll(logins).WaitAsync(TimeSpan.FromMinutes(1)), Assert.True);
+    }
+
+    [Fact]
+    public async Task A_login_shares_neither_a_cancelled_check_nor_that_of_another_password()
+    {
+        using var passwords = new PasswordHasher(8);
+        var login = Login((await passwords.HashAsync("secret"))!);
+
+        var cancelled = passwords.VerifyAsync("secret", login, new CancellationToken(canceled: true));
+        var results = await Task.WhenAll(cancelled, passwords.VerifyAsync("secret", login), passwords.VerifyAsync("wrong", login));
+
+        Assert.Equal([null, true, false], results);
     }
 
     [Fact]
