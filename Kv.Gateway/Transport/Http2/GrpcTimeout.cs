@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 
 namespace Kv.Gateway.Http2;
@@ -8,6 +9,8 @@ internal static class GrpcTimeout
     public const string Header = "grpc-timeout";
 
     private const int MaxDigits = 8;
+
+    private static readonly SearchValues<char> _digits = SearchValues.Create("0123456789");
 
     /// <summary>Timers accept at most 49 days; longer timeouts are capped.</summary>
     private static TimeSpan MaxTimer => TimeSpan.FromDays(49);
@@ -31,15 +34,14 @@ internal static class GrpcTimeout
     }
 
     /// <summary>Validates a timeout; returns grpc-go's error text, or null.</summary>
-    public static string? Problem(string text)
+    public static string? Problem(string text) => text.Length switch
     {
-        var quoted = GoText.Quote(text);
-        return text.Length < 2 ? $"transport: timeout string is too short: {quoted}"
-            : text.Length > MaxDigits + 1 ? $"transport: timeout string is too long: {quoted}"
-            : TicksPer(text[^1]) is null ? $"transport: timeout unit is not recognized: {quoted}"
-            : text.AsSpan(..^1).ContainsAnyExceptInRange('0', '9') ? $"strconv.ParseUint: parsing {GoText.Quote(text[..^1])}: invalid syntax"
-            : null;
-    }
+        < 2 => $"transport: timeout string is too short: {GoText.Quote(text)}",
+        > MaxDigits + 1 => $"transport: timeout string is too long: {GoText.Quote(text)}",
+        _ when TicksPer(text[^1]) is null => $"transport: timeout unit is not recognized: {GoText.Quote(text)}",
+        _ when text.AsSpan(..^1).ContainsAnyExcept(_digits) => $"strconv.ParseUint: parsing {GoText.Quote(text[..^1])}: invalid syntax",
+        _ => null,
+    };
 
     /// <summary>Ticks per unit; 0 for nanoseconds, which are shorter than a tick; null for an unknown unit.</summary>
     private static long? TicksPer(char unit) => unit switch

@@ -1,4 +1,5 @@
 using Kv.Gateway.Http2;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Http2;
@@ -29,4 +30,7 @@ public sealed class GrpcTimeoutTests
     [InlineData("5 S")]
     [InlineData("100000000S")]
     public void Other_texts_are_invalid(string text) => Assert.False(GrpcTimeout.TryParse(text, out _));
+
+    [Fact]
+    public void A_valid_timeout_allocates_nothing() => Assert.Equal(0, Allocations.Of(static () => GrpcTimeout.Find("1999873u")));
 }
