@@ -37,6 +37,7 @@ internal sealed partial class Http2Connection
 
         var payload = buffer.Slice(FrameHead.Bytes, head.Length);
         buffer = buffer.Slice(payload.End);
+        _turnBytes += FrameHead.Bytes + head.Length;
         switch (head.Type)
         {
             case FrameType.Data:

@@ -97,6 +97,8 @@ internal sealed partial class Http2Connection
     /// <summary>Whether so much output is unsent that reading further requests must pause.</summary>
     private bool IsBackedUp => Output.ReadyBytes > MaxReadyBytes;
 
+    private bool IsTurnOver => _begun - _begunBeforeTurn >= TurnRequests || _turnBytes >= TurnBytes;
+
     /// <summary>Serves the connection until the client disconnects or violates the protocol, or until the server is stopping and no request is left.</summary>
     public async Task RunAsync()
     {
@@ -188,27 +190,28 @@ internal sealed partial class Http2Connection
                 }
 
                 Output.Flush();
-                await PauseAsync().ConfigureAwait(false);
+                if (!TryEndTurn())
+                {
+                    await PauseAsync().ConfigureAwait(false);
+                }
+                else if (ThreadPool.PendingWorkItemCount > 0)
+                {
+                    await Task.Yield();                        // the socket's loop keeps the thread for as long as the client keeps sending
+                }
             }
 
-            _turnBytes += read.Buffer.Length - buffer.Length;
             _input.AdvanceTo(buffer.Start, buffer.End);
             Output.Flush();
             if (read.IsCompleted)
             {
                 return;
             }
-
-            if (TryEndTurn() && ThreadPool.PendingWorkItemCount > 0)
-            {
-                await Task.Yield();                            // the socket's loop keeps the thread for as long as the client keeps sending
-            }
         }
     }
 
     private bool TryEndTurn()
     {
-        if (_begun - _begunBeforeTurn < TurnRequests && _turnBytes < TurnBytes)
+        if (!IsTurnOver)
         {
             return false;
         }
@@ -227,7 +230,7 @@ internal sealed partial class Http2Connection
         Output.ReadingThread = Environment.CurrentManagedThreadId;
         try
         {
-            while (!IsBackedUp && !Memory.IsBusy)
+            while (!IsTurnOver && !IsBackedUp && !Memory.IsBusy)
             {
                 if (_state == ConnectionState.Over || !TryProcessFrame(ref buffer))
                 {

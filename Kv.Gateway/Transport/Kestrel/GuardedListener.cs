@@ -10,12 +10,22 @@ namespace Kv.Gateway.Kestrel;
 /// <param name="turnedAway">Called for each closed connection.</param>
 internal sealed class GuardedListener(IConnectionListener inner, HandleReserve reserve, Action<EndPoint?> turnedAway) : IConnectionListener
 {
+    /// <summary>The connections after which other work gets the thread. Otherwise a storm of new clients would starve those that are connected.</summary>
+    private const int TurnConnections = 16;
+
+    private uint _accepts;
+
     /// <inheritdoc/>
     public EndPoint EndPoint => inner.EndPoint;
 
     /// <inheritdoc/>
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
     {
+        if (++_accepts % TurnConnections == 0)
+        {
+            await Task.Yield();
+        }
+
         while (await inner.AcceptAsync(cancellationToken).ConfigureAwait(false) is { } connection)
         {
             // Logs, the audit log and address checks see an IPv4 client the same way on every kind of socket.
