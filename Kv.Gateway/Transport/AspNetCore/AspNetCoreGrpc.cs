@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Diagnostics;
 using System.Globalization;
 using System.IO.Compression;
+using System.Runtime.CompilerServices;
 using Grpc.AspNetCore.Server;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
@@ -28,6 +29,8 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
 {
     private readonly Lazy<(ServiceProvider Services, FrozenDictionary<string, RequestDelegate> Methods)> _package = new(() =>
         Build(server, services, maxReceiveBytes, logs));
+
+    private readonly ConditionalWeakTable<ClientMemory, StrongBox<int>> _unreceivedCalls = [];
 
     /// <summary>Returns middleware that serves gRPC calls.</summary>
     /// <param name="next">Serves all other requests.</param>
@@ -72,7 +75,9 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
     private async Task ServeAsync(HttpContext http)
     {
         var path = http.Request.Path.Value ?? "";
-        var client = new HttpCallClient(http, http.Request.Headers);
+        var memory = http.Features.GetRequiredFeature<ClientMemory>();
+        var unreceivedCalls = _unreceivedCalls.GetValue(memory, static _ => new StrongBox<int>());
+        var client = new HttpCallClient(http, http.Request.Headers) { UnreceivedCalls = unreceivedCalls.Value };
         if (server.Find(path) is not { } method)
         {
             Refuse(http, server.Refusal(path, client));
@@ -87,8 +92,13 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
 
         var trace = method.Observer.Begun(client);
         var started = Stopwatch.GetTimestamp();
-        var times = new CallTimes { TimeLimit = TimeLimitOf(client, started) };
-        var sender = new MessageSender(http, http.Features.GetRequiredFeature<ClientMemory>());
+        using var times = new CallTimes(TimeLimitOf(client, started));
+        if (method.IsUnary)
+        {
+            times.BeginReceiving(unreceivedCalls);
+        }
+
+        var sender = new MessageSender(http, memory);
         http.Features.Set(times);
         http.Features.Set(sender);
         try

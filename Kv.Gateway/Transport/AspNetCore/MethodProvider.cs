@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.AspNetCore.Server;
 using Grpc.AspNetCore.Server.Model;
@@ -20,16 +19,6 @@ internal sealed class AllServices : IGrpcServiceActivator<AllServices>
     public ValueTask ReleaseAsync(GrpcActivatorHandle<AllServices> service) => ValueTask.CompletedTask;
 }
 
-/// <summary>A request feature with the timestamps of a call.</summary>
-internal sealed class CallTimes
-{
-    /// <summary>When the request of a unary call had been read; 0 if it never was.</summary>
-    public long Requested { get; set; }
-
-    /// <summary>The client's timeout; null without one.</summary>
-    public TimeLimit? TimeLimit { get; init; }
-}
-
 /// <summary>Registers the services' methods with Grpc.AspNetCore.</summary>
 /// <param name="server">Reads and counts messages.</param>
 /// <param name="services">One binding action for each service.</param>
@@ -47,13 +36,16 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
 
     private sealed class Binder(GrpcServer server, ServiceMethodProviderContext<AllServices> package) : ServiceBinderBase
     {
+        private static readonly WriteOptions _withStatus = new(WriteFlags.BufferHint);
+
+        /// <summary>Binds it as a stream of one response, which is the same on the wire. That can fail without exceptions, which cost more than a put.</summary>
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler)
         {
             var served = server.Find(method.FullName)!;
-            package.AddUnaryMethod(Counted(method), [], async (_, request, context) =>
+            package.AddServerStreamingMethod(Counted(method), [], async (_, request, responses, context) =>
             {
                 var features = context.GetHttpContext().Features;
-                features.GetRequiredFeature<CallTimes>().Requested = Stopwatch.GetTimestamp();
+                features.GetRequiredFeature<CallTimes>().EndReceiving();
                 var sender = features.GetRequiredFeature<MessageSender>();
                 var memory = sender.Memory;
 
@@ -70,9 +62,9 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
                         throw new RpcException(served.Behind);
                     }
 
-                    context.CancellationToken.ThrowIfCancellationRequested();
-                    var response = await handler!(request, context.With(features)).ConfigureAwait(false);
-                    return new Outgoing<TResponse>(response, sender);
+                    var gone = context.CancellationToken;
+                    var answer = gone.IsCancellationRequested ? Task.FromCanceled<TResponse>(gone) : handler!(request, context.With(features));
+                    await RespondAsync(answer, responses, sender, context).ConfigureAwait(false);
                 }
                 finally
                 {
@@ -92,6 +84,25 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
                 handler!(
                     new RequestStream<TRequest>(requests, context.CancellationToken), StreamOf(responses, context),
                     context.With(context.GetHttpContext().Features)));
+
+        private static async Task RespondAsync<T>(Task<T> answer, IServerStreamWriter<Outgoing<T>> responses, MessageSender sender, ServerCallContext context)
+        {
+            await ((Task)answer).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (context.CancellationToken.IsCancellationRequested)
+            {
+                context.Status = context.Status.StatusCode == StatusCode.OK ? Status.DefaultCancelled : context.Status;
+            }
+            else if (answer.Exception?.InnerException is RpcException refusal)
+            {
+                context.Status = refusal.Status;
+            }
+            else
+            {
+                var response = await answer.ConfigureAwait(false);
+                responses.WriteOptions = _withStatus;
+                await responses.WriteAsync(new Outgoing<T>(response, sender)).ConfigureAwait(false);
+            }
+        }
 
         private static ResponseStream<T> StreamOf<T>(IServerStreamWriter<Outgoing<T>> responses, ServerCallContext context) =>
             new(responses, context.GetHttpContext().Features.GetRequiredFeature<MessageSender>(), context.CancellationToken);
