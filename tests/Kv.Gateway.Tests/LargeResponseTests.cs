@@ -117,6 +117,34 @@ public sealed class LargeResponseTests : IAsyncDisposable
         };
     }
 
+    /// <summary>Regression: responses below 64 KiB took no room, so a surge of them piled up in the connections until none was in time.</summary>
+    [Fact]
+    public async Task A_medium_response_takes_room_but_does_not_wait_behind_large_ones()
+    {
+        await StartAsync(keys: 0);
+        var gate = _node.Node.Gate;
+        List<IDisposable> unsent = [];
+        var reader = new CallReader(static _ => "client", static _ => CancellationToken.None) { TryDisposeAfterResponse = Keep };
+        var requester = new Requester(RequesterKind.Client, "", this, reader);
+        var slots = RequestGate.ReadsPerProcessor * Environment.ProcessorCount;
+        for (var i = 0; i < slots; i++)
+        {
+            await gate.EnterResponseAsync(requester, bytes: 10_000_000);
+        }
+
+        Assert.Equal(KvError.None, await gate.EnterResponseAsync(requester, bytes: 10_000));
+
+        Assert.Equal(slots + 1, gate.LargeReads);
+        unsent.ForEach(static room => room.Dispose());
+        Assert.Equal(0, gate.LargeReads);
+
+        bool Keep(object call, IDisposable room)
+        {
+            unsent.Add(room);
+            return true;
+        }
+    }
+
     [Fact]
     public async Task A_transaction_whose_response_cannot_be_delivered_changes_nothing()
     {

@@ -13,7 +13,7 @@ namespace Kv.Actors.Admission;
 /// <param name="ScannedKeys">The keys that its reads and comparisons of ranges visit.</param>
 internal readonly record struct Demand(ReadOnlyMemory<byte> FirstKey, long Puts = 0, long Bytes = 0, long ScannedKeys = 0, long DeletedKeys = 0)
 {
-    private const int SmallKeys = 256, SmallResponseBytes = 64 * 1024;
+    private const int SmallKeys = 256, SmallResponseBytes = 8 * 1024;
 
     /// <summary>Whether a read waits for room among the member's large reads.</summary>
     public bool IsLarge { get; init; } = ScannedKeys > SmallKeys;
@@ -22,6 +22,7 @@ internal readonly record struct Demand(ReadOnlyMemory<byte> FirstKey, long Puts 
 
     public TimeSpan WriteWeight => RequestWeight.OfWrite(Puts, Bytes, ScannedKeys + DeletedKeys);
 
+    /// <summary>Whether a response holds room until it is sent.</summary>
     public static bool IsLargeResponse(long bytes) => bytes > SmallResponseBytes;
 
     public static Demand Of(MvccRoot keys, InternalRaftRequest request) => request.BodyCase switch

@@ -3,7 +3,7 @@ using Kv.Actors.Overload;
 
 namespace Kv.Actors.Admission;
 
-/// <content>The reports of the two queues, and the errors of the requests that they drop.</content>
+/// <content>The reports of the queues, and the errors of the requests that they drop.</content>
 internal sealed partial class RequestGate
 {
     /// <summary>An overload is reported for this long after its end, so that a scrape or an operator sees a short one.</summary>
@@ -13,17 +13,19 @@ internal sealed partial class RequestGate
     public OverloadReport? WriteOverload => RecentOf(_writeQueue);
 
     /// <summary>The same for large reads.</summary>
-    public OverloadReport? ReadOverload => RecentOf(_readQueue);
+    public OverloadReport? ReadOverload => new[] { RecentOf(_largeReads.Queue), RecentOf(_mediumReads.Queue) }.MaxBy(static report => report?.At);
 
-    /// <summary>Whether <see cref="ShedsWriteOf"/> can be true. It takes no lock.</summary>
-    public bool ShedsWrites => _writeQueue.IsOverloaded;
+    /// <summary>Whether <see cref="ShedsWriteOf"/> must be asked. It takes no lock.</summary>
+    public bool MayShedWrite(int unreceived) => _writeQueue.MayShed(unreceived);
 
     /// <summary>Decides about a write of which only the headers have arrived, and counts its refusal. If it is not shed, it passes all steps later.</summary>
     /// <param name="client">As <see cref="Requester.Client"/>.</param>
     /// <param name="unreceived">The client's earlier requests whose bodies are still on their way.</param>
-    public bool ShedsWriteOf(object client, int unreceived, in CallTime time)
+    public bool ShedsWriteOf(object client, int unreceived, in CallTime time) => Sheds(_writeQueue, client, unreceived, time);
+
+    private bool Sheds(AdmissionQueue queue, object client, int unreceived, in CallTime time)
     {
-        var isShed = _writeQueue.ShedsNextOf(client, unreceived, time);
+        var isShed = queue.ShedsNextOf(client, unreceived, time);
         if (isShed)
         {
             _setup.Refusals.Count(Refusal.Overload.Limit);

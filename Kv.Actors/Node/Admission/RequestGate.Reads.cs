@@ -1,14 +1,18 @@
 using Kv.Actors.Model;
 using Kv.Actors.Overload;
 using Kv.Actors.State;
+using Kv.Actors.Tenants.Scheduling;
 
 namespace Kv.Actors.Admission;
 
 /// <content>The steps of a read. A small read never waits for room, because refusing it would cost as much as answering it.</content>
 internal sealed partial class RequestGate
 {
+    /// <summary>Responses up to this size have their own queue, so that the read of one object does not wait behind lists.</summary>
+    private const int MediumResponseBytes = 64 * 1024;
+
     /// <summary>The number of large reads that hold room.</summary>
-    public int LargeReads => _readWindow.Count;
+    public int LargeReads => _largeReads.Window.Count + _mediumReads.Window.Count;
 
     /// <summary>Whether a read may have to wait. If not, a protocol need not compute its requester.</summary>
     public static bool MayWait(StoreRoot root, in Demand demand) => demand.IsLarge || HasTurns(root);
@@ -22,7 +26,7 @@ internal sealed partial class RequestGate
         ReadWindow.Slot? slot = null;
         if (error == KvError.None && demand.IsLarge && AdmissionRules.Applies(Rules.Room, requester.Kind))
         {
-            var entered = await TakeSlotAsync(requester).ConfigureAwait(false);
+            var entered = await TakeSlotAsync(_largeReads, requester, ReadWindow.SlotWeight).ConfigureAwait(false);
             slot = entered.Value;
             error = entered.Error;
         }
@@ -40,27 +44,43 @@ internal sealed partial class RequestGate
     /// <returns>None, or why it is refused.</returns>
     public async ValueTask<KvError> EnterResponseAsync(Requester requester, long bytes)
     {
-        var entered = await TakeSlotAsync(requester).ConfigureAwait(false);
+        var lane = bytes <= MediumResponseBytes ? _mediumReads : _largeReads;
+        var entered = await TakeSlotAsync(lane, requester, RequestWeight.OfRead(keys: 0, bytes)).ConfigureAwait(false);
         using var turn = new ReadTurn(requester, turn: null, entered.Value, entered.Error);
         turn.EndRead(keys: 0, bytes);
         return entered.Error;
     }
 
-    private ValueTask<Outcome<ReadWindow.Slot>> TakeSlotAsync(in Requester requester)
+    private ReadLane CreateReadLane(int slotsPerProcessor)
+    {
+        var shared = _setup.Shared;
+        var window = new ReadWindow(slotsPerProcessor * shared.Executor.Processors, shared.Clock);
+        var queue = new AdmissionQueue(window, _setup.Settings.Memory.WaitingWrites, stallTimeout: TimeSpan.MaxValue, shared.Clock, shared.Executor);
+        return new ReadLane(window, queue);
+    }
+
+    private ValueTask<Outcome<ReadWindow.Slot>> TakeSlotAsync(ReadLane lane, in Requester requester, TimeSpan weight)
     {
         var time = requester.Time;
-        if (_readQueue.LetsPass(time))
+        if (lane.Queue.LetsPass(time))
         {
-            return ValueTask.FromResult<Outcome<ReadWindow.Slot>>(_readWindow.Enter());
+            return ValueTask.FromResult<Outcome<ReadWindow.Slot>>(lane.Window.Enter(weight));
         }
 
-        var waiter = new WaitingRead(this, requester, time);
-        _readQueue.Add(waiter);
+        if (lane.Queue.IsOverloaded && Sheds(lane.Queue, requester.Client, unreceived: 0, time))
+        {
+            return ValueTask.FromResult<Outcome<ReadWindow.Slot>>(KvError.RequestTooManyRequests);
+        }
+
+        var waiter = new WaitingRead(this, lane, requester, weight, time);
+        lane.Queue.Add(waiter);
         return new ValueTask<Outcome<ReadWindow.Slot>>(waiter.Entered);
     }
 
+    private sealed record ReadLane(ReadWindow Window, AdmissionQueue Queue);
+
     /// <summary>A read that has reached the gate after its caller has gone is dropped too, because no read cleans up.</summary>
-    private sealed class WaitingRead(RequestGate gate, Requester requester, CallTime time)
+    private sealed class WaitingRead(RequestGate gate, ReadLane lane, Requester requester, TimeSpan weight, CallTime time)
         : Waiter(requester.Client, ReadWindow.SlotWeight, isLarge: true, time, requester.Reader.AbortedOf(requester.Call))
     {
         private readonly TaskCompletionSource<Outcome<ReadWindow.Slot>> _entered = gate._setup.Shared.Executor.Promise<Outcome<ReadWindow.Slot>>();
@@ -73,7 +93,7 @@ internal sealed partial class RequestGate
         {
             if (result == WaitResult.Start)
             {
-                _entered.SetResult(gate._readWindow.Enter(ended: () => gate._readQueue.Answered(this)));
+                _entered.SetResult(lane.Window.Enter(weight, ended: () => lane.Queue.Answered(this)));
                 return;
             }
 

@@ -32,8 +32,8 @@ internal sealed partial class RequestGate
     private readonly LinearizableReader _reads;
     private readonly Func<Tenant, long, Task<Outcome<object>>> _releaseHistory;
     private readonly WriteWindow _writeWindow;
-    private readonly ReadWindow _readWindow;
-    private readonly AdmissionQueue _writeQueue, _readQueue;
+    private readonly AdmissionQueue _writeQueue;
+    private readonly ReadLane _largeReads, _mediumReads;
     private readonly LeaseGrants _grants;
     private readonly Lock _quotaGate = new(), _grantGate = new();
 
@@ -54,8 +54,8 @@ internal sealed partial class RequestGate
             FindShortage = FindWriteShortage,
         };
         _writeQueue = new AdmissionQueue(_writeWindow, 2L * settings.MaxWaitingProposals, settings.RequestTimeout, shared.Clock, shared.Executor);
-        _readWindow = new ReadWindow(ReadsPerProcessor * shared.Executor.Processors, shared.Clock);
-        _readQueue = new AdmissionQueue(_readWindow, settings.Memory.WaitingWrites, stallTimeout: TimeSpan.MaxValue, shared.Clock, shared.Executor);
+        _largeReads = CreateReadLane(ReadsPerProcessor);
+        _mediumReads = CreateReadLane(slotsPerProcessor: 1);
         PublishOverload();
         PublishLimits();
     }
@@ -173,7 +173,7 @@ internal sealed partial class RequestGate
         refusals.Publish(Refusal.Proposals.Limit, () => proposals.Count, () => settings.MaxWaitingProposals);
         refusals.Publish(Refusal.ProposalBytes.Limit, () => proposals.Bytes, () => settings.Memory.WaitingWriteBytes);
         refusals.Publish(Refusal.QueuedWrites.Limit, () => _writeQueue.Count, () => _writeQueue.Limit);
-        refusals.Publish(Refusal.QueuedReads.Limit, () => _readQueue.Count, () => _readQueue.Limit);
+        refusals.Publish(Refusal.QueuedReads.Limit, () => Math.Max(_largeReads.Queue.Count, _mediumReads.Queue.Count), () => _largeReads.Queue.Limit);
         refusals.Publish(Refusal.UnappliedEntries.Limit, () => UnappliedEntries, static () => Limits.MaxApplyGap);
         refusals.Publish(Refusal.Quota.Limit, () => Root.Kv.Stats.SizeBytesWithoutEvents, () => Math.Max(0, settings.QuotaBytes));
         refusals.Publish(Refusal.KeyMemory.Limit, () => Decisions.KeyMemoryOf(Root).UsedBy(Root.Kv.Stats), () => Decisions.KeyMemoryOf(Root).Bytes);

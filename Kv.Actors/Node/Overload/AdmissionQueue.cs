@@ -23,11 +23,13 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
     private readonly FairQueue _waiting = new();
     private readonly Queue<Waiter> _cancelled = new();
     private readonly OverloadDetector _detector = new();
+    private readonly ClientRates _rates = new();
     private readonly TimeSpan[] _shortages = new TimeSpan[Enum.GetValues<Shortage>().Length];
     private readonly IWindow _window;
     private readonly TimeSpan _stallTimeout;
     private readonly TimeProvider _clock;
     private readonly BackgroundExecutor _executor;
+    private readonly Action<object?> _cancel;
     private int _count;                                        // includes the request that is being resumed
     private bool _isScheduled;
     private volatile bool _isOverloaded;
@@ -46,6 +48,7 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
         _stallTimeout = stallTimeout;
         _clock = clock;
         _executor = executor;
+        _cancel = waiter => Cancel((Waiter)waiter!);
         Limit = limit;
         window.Freed = Wake;
     }
@@ -65,17 +68,21 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
     /// <summary>Whether a request of any size may start without passing the queue. It takes no lock.</summary>
     public bool LetsPass(in CallTime time) => Count == 0 && !_isOverloaded && !time.IsDelayed && _window.HasRoom(isLarge: true);
 
+    /// <summary>Whether <see cref="ShedsNextOf"/> must be asked about a client's next request. It takes no lock.</summary>
+    public bool MayShed(int unreceived) => _isOverloaded || unreceived > OverloadDetector.LeastWaiting;
+
     /// <summary>Whether a client's next request is refused, because it would only be shed later. A protocol asks before it spends time on decoding.</summary>
     /// <param name="unreceived">The client's earlier requests whose bodies are still on their way.</param>
     public bool ShedsNextOf(object client, int unreceived, in CallTime time)
     {
         using var locked = _gate.EnterScope();
         var now = Now;
-        var clients = Math.Max(1, _waiting.Clients);
+        var sendsMany = _rates.Count(client, now);
         var own = _waiting.CountOf(client) + unreceived;
-        var isLoud = own > 0 && 2 * own >= _waiting.Count / clients;
-        var ahead = _waiting.Count + ((long)unreceived * clients);
-        if (!isLoud || !_detector.ShedsBehind(ahead, time, now))
+        var holdsMany = own > 1 && 2 * own >= _waiting.Count / Math.Max(1, _waiting.Clients);
+        var ahead = _waiting.Count + (unreceived * (sendsMany ? _rates.LoudClients : 1));
+        _detector.Arrived(ahead, time);
+        if (!(sendsMany || holdsMany) || !_detector.ShedsBehind(ahead, time, now))
         {
             return false;
         }
@@ -87,7 +94,7 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
     /// <summary>Queues a request, or resumes it at once with <see cref="WaitResult.Full"/>.</summary>
     public void Add(Waiter waiter)
     {
-        waiter.Abort = waiter.Aborted.UnsafeRegister(_ => Cancel(waiter), null);
+        waiter.Abort = waiter.Aborted.UnsafeRegister(_cancel, waiter);
         if (!TryAdd(waiter))
         {
             waiter.Abort.Unregister();
@@ -261,6 +268,7 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
             var elapsed = now.Since(_checked);
             var shortage = _window.Check(now, elapsed, isCpuBusy: hasBacklog || elapsed > 2 * _checkInterval);
             _shortages[(int)shortage] += elapsed;
+            _rates.Decay(now);
             if (now >= _nextLoudest && _waiting.FindLoudest() is { } loudest)
             {
                 _loudest = loudest.ClientName;

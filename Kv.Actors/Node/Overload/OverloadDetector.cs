@@ -6,31 +6,38 @@ namespace Kv.Actors.Overload;
 /// <remarks>
 /// <para>
 /// A long queue is no overload while its callers get their answers in time. A member is overloaded once they keep missing them, or are about to. A request
-/// may then wait for half of its timeout, which leaves the other half for the work and the network. That part is halved while callers still miss answers.
+/// may then wait for three quarters of its timeout, which leaves the rest for the work and the network. That part is halved while callers still miss answers.
+/// </para>
+/// <para>
+/// Loud clients are refused much earlier, because a long queue survives garbage collections and so lowers the capacity. Every few seconds the queue may grow
+/// again until the next refusal. Otherwise callers that only wait for their answers would be refused for ever.
 /// </para>
 /// <para>Only an answer ends an interval. So a stalled disk or an election, however many callers give up in it, counts as one interval.</para>
 /// </remarks>
 internal sealed class OverloadDetector
 {
+    /// <summary>A queue that follows the rate of answers must not become so short that it limits that rate.</summary>
+    public const int LeastWaiting = 128;
+
     /// <summary>An interval is bad if it has lost more than one of so many requests.</summary>
     private const int ToleratedPart = 16;
 
-    /// <summary>A queue that follows the rate of answers must not become so short that it limits that rate.</summary>
-    private const int LeastWaiting = 128;
-
     private const int BadIntervalsOfOverload = 3;
-    private const double MostWait = 1.0 / 2, LeastWait = 1.0 / 4, WaitRecovery = 1.05;
+    private const double MostWait = 3.0 / 4, LeastWait = 1.0 / 4, WaitRecovery = 1.05;
 
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The time without a refusal or a bad interval after which an overload has ended.</summary>
     private static readonly TimeSpan _calm = TimeSpan.FromSeconds(2);
 
+    /// <summary>The length of the short queue, and the time for which it is kept. It outlasts a container's CPU throttling of up to 100 ms.</summary>
+    private static readonly TimeSpan _shortWait = TimeSpan.FromMilliseconds(150), _shortPeriod = TimeSpan.FromSeconds(10);
+
     private Tally _current;
     private long _lost, _all;                                  // since the first bad interval
     private MonotonicTime _intervalStart;
     private double _answersPerSecond;
-    private MonotonicTime _overloadedUntil = new(long.MinValue);
+    private MonotonicTime _overloadedUntil = new(long.MinValue), _shortUntil = new(long.MinValue);
     private int _badIntervals;
     private double _waitPart = MostWait;
     private TimeSpan? _patience;                               // after which callers without a timeout have left
@@ -41,11 +48,30 @@ internal sealed class OverloadDetector
     public bool IsOverloaded(MonotonicTime now) => now < _overloadedUntil;
 
     /// <summary>Whether a request has waited for as long as an overloaded member allows.</summary>
-    public bool Sheds(Waiter waiter, MonotonicTime now) => waiter.AgeAt(now) > MaxWaitOf(waiter.Time, now);
+    /// <remarks>Until a request is lost, the overload is only a forecast, and a burst that has arrived whole may still be completed.</remarks>
+    public bool Sheds(Waiter waiter, MonotonicTime now) => _lost + _current.Lost > 0 && waiter.AgeAt(now) > MaxWaitOf(waiter.Time, now);
 
-    /// <summary>Whether a request behind so many others would use up half of that time. The other half is for errors of this estimate.</summary>
-    public bool ShedsBehind(long waiting, in CallTime time, MonotonicTime now) =>
-        waiting > LeastWaiting && waiting > _answersPerSecond * MaxWaitOf(time, now)?.TotalSeconds / 2;
+    /// <summary>Whether a loud client's request behind so many others is refused. A third of its time is left for errors of this estimate.</summary>
+    public bool ShedsBehind(long waiting, in CallTime time, MonotonicTime now)
+    {
+        if (waiting <= LeastWaiting || MaxWaitOf(time, now) is not { } maxWait)
+        {
+            return false;
+        }
+
+        var longSeconds = maxWait.TotalSeconds * 2 / 3;
+        var seconds = now < _shortUntil ? Math.Min(longSeconds, _shortWait.TotalSeconds) : longSeconds;
+        return waiting > _answersPerSecond * seconds;
+    }
+
+    /// <summary>Notes a request behind so many others. Those whose bodies wait for flow control are a queue that only their headers show.</summary>
+    public void Arrived(long waiting, in CallTime time)
+    {
+        if (time.Timeout is { Ticks: > 0 } timeout)
+        {
+            _current.NeededRate = waiting / timeout.TotalSeconds;
+        }
+    }
 
     /// <summary>Counts a request that the member has refused.</summary>
     public void Refused(MonotonicTime now)
@@ -54,6 +80,7 @@ internal sealed class OverloadDetector
         if (IsOverloaded(now))
         {
             _overloadedUntil = now.Plus(_calm);
+            _shortUntil = now < _shortUntil ? _shortUntil : now.Plus(_shortPeriod);
         }
     }
 
@@ -83,18 +110,18 @@ internal sealed class OverloadDetector
         }
 
         _current.Answers++;
-        return now.Since(_intervalStart) >= _interval && EndInterval(waiting, now);
+        return now.Since(_intervalStart) >= _interval && EndInterval(waiting.Oldest ?? waiter, waiting.Count, now);
     }
 
     /// <returns>Null if the request may wait until its caller leaves.</returns>
     private TimeSpan? MaxWaitOf(in CallTime time, MonotonicTime now) => IsOverloaded(now) && time.MayGiveUp ? (time.Timeout ?? _patience) * _waitPart : null;
 
-    private bool EndInterval(FairQueue waiting, MonotonicTime now)
+    private bool EndInterval(Waiter oldest, int waiting, MonotonicTime now)
     {
         var ended = _current;
         var length = now.Since(_intervalStart);
         var rate = ended.Answers / length.TotalSeconds;
-        var isHopeless = length < 4 * _interval && IsHopeless(waiting, Math.Max(rate, _answersPerSecond), now);
+        var isHopeless = length < 4 * _interval && IsHopeless(oldest, waiting, Math.Max(rate, _answersPerSecond), now);
         var isBad = isHopeless || ended.Lost * ToleratedPart > ended.All;
         var wasOverloaded = IsOverloaded(now);
         _current = default;
@@ -125,12 +152,19 @@ internal sealed class OverloadDetector
             _overloadedUntil = now.Plus(_calm);
         }
 
-        return IsOverloaded(now);
+        return IsOverloaded(now) && _lost > 0;
     }
 
-    /// <summary>Whether the oldest request has used half of its timeout, and the queue would take a whole one. Then misses are certain.</summary>
-    private static bool IsHopeless(FairQueue waiting, double answersPerSecond, MonotonicTime now) =>
-        waiting.Oldest is { Time.Timeout: { } timeout } oldest && oldest.AgeAt(now) > timeout / 2 && waiting.Count > answersPerSecond * timeout.TotalSeconds;
+    /// <summary>Whether the oldest request has used half of its timeout, and the queue would take a whole one. Then misses are likely.</summary>
+    private bool IsHopeless(Waiter oldest, int waiting, double answersPerSecond, MonotonicTime now)
+    {
+        if (oldest.Time.Timeout is not { } timeout || oldest.AgeAt(now) <= timeout / 2)
+        {
+            return false;
+        }
+
+        return Math.Max(waiting / timeout.TotalSeconds, _current.NeededRate) > answersPerSecond;
+    }
 
     private void Reset()
     {
@@ -154,7 +188,8 @@ internal sealed class OverloadDetector
     /// <param name="Answers">The requests that have run, in time or not.</param>
     /// <param name="Left">The missed requests without a timeout.</param>
     /// <param name="LeftAfter">The sum of their ages.</param>
-    private record struct Tally(long InTime, long Missed, long Refused, long Answers, long Left, TimeSpan LeftAfter)
+    /// <param name="NeededRate">The answers per second with which the last request that has arrived would be in time.</param>
+    private record struct Tally(long InTime, long Missed, long Refused, long Answers, long Left, TimeSpan LeftAfter, double NeededRate)
     {
         public readonly long Lost => Missed + Refused;
 

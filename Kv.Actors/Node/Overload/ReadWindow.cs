@@ -34,11 +34,12 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
     /// <inheritdoc/>
     public bool HasRoom(bool isLarge) => Volatile.Read(ref _usedTicks) < slots * SlotWeight.Ticks;
 
-    /// <summary>Takes a whole slot for a read whose size is not known yet.</summary>
+    /// <summary>Takes room for a read.</summary>
+    /// <param name="weight">Its work; <see cref="SlotWeight"/> if its size is not known yet.</param>
     /// <param name="ended">Called when the slot is disposed.</param>
-    public Slot Enter(Action? ended = null)
+    public Slot Enter(TimeSpan weight, Action? ended = null)
     {
-        var slot = new Slot(this, MonotonicTime.Now(clock), ended);
+        var slot = new Slot(this, MonotonicTime.Now(clock), ended) { Weight = weight };
         using var locked = _gate.EnterScope();
         _running.Add(slot);
         Interlocked.Add(ref _usedTicks, slot.RoomTicks);
@@ -99,7 +100,7 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
 
         public MonotonicTime Started => started;
 
-        public TimeSpan Weight { get; set; } = SlotWeight;
+        public TimeSpan Weight { get; set; }
 
         /// <summary>The time for which the processors were idle while other reads waited for it.</summary>
         public TimeSpan Idle { get; set; }

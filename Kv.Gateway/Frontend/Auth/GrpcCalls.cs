@@ -24,7 +24,7 @@ internal static class GrpcCalls
     /// <summary>Whether the gate sheds a write whose headers have just arrived.</summary>
     public static bool ShedsWriteOf(ICallClient client, RequestGate gate)
     {
-        if (!gate.ShedsWrites)
+        if (!gate.MayShedWrite(client.UnreceivedCalls))
         {
             return false;
         }

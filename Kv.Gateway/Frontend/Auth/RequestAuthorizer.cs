@@ -112,29 +112,17 @@ public sealed class RequestAuthorizer
         return user;
     }
 
-    /// <summary>Waits until the gate admits a read. Returns null if the read needs no turn.</summary>
-    /// <exception cref="RpcException">The read is refused.</exception>
-    internal async ValueTask<ReadTurn?> EnterReadAsync(ServerCallContext context, StoreRoot root, Demand demand)
-    {
-        if (!RequestGate.MayWait(root, demand))
-        {
-            return null;
-        }
-
-        var turn = await _node.Gate.EnterReadAsync(root, RequesterOf(context, root), demand).ConfigureAwait(false);
-        turn?.Error.ThrowIfError();
-        return turn;
-    }
+    /// <summary>Waits until the gate admits a read.</summary>
+    /// <returns>Null if the read needs no turn. It is refused if the turn has an error.</returns>
+    internal ValueTask<ReadTurn?> EnterReadAsync(ServerCallContext context, StoreRoot root, Demand demand) =>
+        RequestGate.MayWait(root, demand) ? _node.Gate.EnterReadAsync(root, RequesterOf(context, root), demand) : default;
 
     /// <summary>Waits until the gate admits the response of a read, if only its size shows that the read is large.</summary>
-    /// <exception cref="RpcException">The read is refused.</exception>
-    internal async ValueTask EnterResponseAsync(ServerCallContext context, StoreRoot root, Demand demand, long bytes)
+    /// <returns>None, or why the read is refused.</returns>
+    internal ValueTask<KvError> EnterResponseAsync(ServerCallContext context, StoreRoot root, Demand demand, long bytes)
     {
-        if (!demand.IsLarge && Demand.IsLargeResponse(bytes))
-        {
-            var error = await _node.Gate.EnterResponseAsync(RequesterOf(context, root), bytes).ConfigureAwait(false);
-            error.ThrowIfError();
-        }
+        var mayWait = !demand.IsLarge && Demand.IsLargeResponse(bytes);
+        return mayWait ? _node.Gate.EnterResponseAsync(RequesterOf(context, root), bytes) : ValueTask.FromResult(KvError.None);
     }
 
     /// <summary>Finds the keys that a call may access in the state that it is served from.</summary>

@@ -25,6 +25,11 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
             return request.Has("recurse") ? ListAsync(request, name) : GetAsync(request, NotEmpty(name));
         }
 
+        if (store.ShedsWrite(request))
+        {
+            return Task.FromResult(ConsulRefusal.Of(KvError.RequestTooManyRequests).Answer);
+        }
+
         return request.Method == HttpMethods.Put ? PutAsync(request, NotEmpty(name)) : DeleteAsync(request, name);
     }
 

@@ -55,6 +55,10 @@ internal sealed class ConsulStore
         ? throw ConsulRefusal.Error("No path to datacenter")
         : new Caller(_users, request);
 
+    /// <summary>Whether the gate sheds a write whose headers have just arrived.</summary>
+    public bool ShedsWrite(ConsulRequest request) =>
+        _client.Gate.MayShedWrite(unreceived: 0) && _client.Gate.ShedsWriteOf(new Caller(_users, request).Origin, unreceived: 0, CallTime.Unknown);
+
     /// <summary>Authenticates a request that is refused anyway, so that the audit log has its user.</summary>
     public async ValueTask IdentifyAsync(ConsulRequest request) => await _users.FindAccessAsync(request, _client.LocalState).ConfigureAwait(false);
 

@@ -47,7 +47,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         var found = authorizer.FindRootAsync(context, linearizable: !request.Serializable);
         if (!found.IsCompletedSuccessfully)
         {
-            return ReadLater(found, request, context);
+            return ReadLater(found, request, context).OrThrow();
         }
 
         var root = found.Result;
@@ -124,7 +124,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
 
         var started = Stopwatch.GetTimestamp();
         return RequestValidation.IsReadOnly(request)
-            ? _readTxns.RecordAsync(started, ReadOnly<TResponse>(request, context))
+            ? _readTxns.RecordAsync(started, ReadOnly<TResponse>(request, context).OrThrow())
             : _writeTxns.RecordAsync(started, authorizer.ProposeAsync<TResponse>(new InternalRaftRequest { Txn = request }, context));
     }
 
@@ -132,7 +132,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
     public override Task<CompactionResponse> Compact(CompactionRequest request, ServerCallContext context) =>
         authorizer.ProposeAsync<CompactionResponse>(new InternalRaftRequest { Compaction = request }, context);
 
-    private async Task<TResponse> ReadOnly<TResponse>(TxnRequest request, ServerCallContext context)
+    private async Task<Outcome<TResponse>> ReadOnly<TResponse>(TxnRequest request, ServerCallContext context)
         where TResponse : class
     {
         var root = (await authorizer.FindRootAsync(context, linearizable: !RequestValidation.IsSerializable(request)).ConfigureAwait(false)).OrThrow();
@@ -147,18 +147,28 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         TxnResponseEncoder response;
         using (var turn = await authorizer.EnterReadAsync(context, root, demand).ConfigureAwait(false))
         {
+            if (turn is { Error: not KvError.None })
+            {
+                return turn.Error;
+            }
+
             var read = KvApplier.ReadTxnEncoded(root.Kv, request, isEncoded ? TxnEvaluator.SmallResponseBytes : long.MaxValue);
             turn?.EndRead(keys: 0, read.Value?.Size() ?? 0);
             response = read.OrThrow();
         }
 
-        await authorizer.EnterResponseAsync(context, root, demand, response.Size()).ConfigureAwait(false);
+        var error = await authorizer.EnterResponseAsync(context, root, demand, response.Size()).ConfigureAwait(false);
+        if (error != KvError.None)
+        {
+            return error;
+        }
+
         AppliedOperationMetrics.AddRead(node.Metrics, request, response.Outline);
         node.Status.Stamp(response.Outline.Header);
         return (TResponse)(object)(isEncoded ? response : response.Outline);
     }
 
-    private async Task<RangeResponseEncoder> ReadLater(ValueTask<Outcome<StoreRoot>> found, RangeRequest request, ServerCallContext context)
+    private async Task<Outcome<RangeResponseEncoder>> ReadLater(ValueTask<Outcome<StoreRoot>> found, RangeRequest request, ServerCallContext context)
     {
         var asked = Stopwatch.GetTimestamp();
         var root = (await found.ConfigureAwait(false)).OrThrow();
@@ -166,28 +176,34 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         return await ReadInTurnAsync(root, request, Demand.Of(root.Kv, request), context, asked).ConfigureAwait(false);
     }
 
-    private async ValueTask<RangeResponseEncoder> ReadInTurnAsync(StoreRoot root, RangeRequest request, Demand demand, ServerCallContext context, long asked)
+    private async ValueTask<Outcome<RangeResponseEncoder>> ReadInTurnAsync(
+        StoreRoot root, RangeRequest request, Demand demand, ServerCallContext context, long asked)
     {
         RangeResponseEncoder reply;
         using (var turn = await authorizer.EnterReadAsync(context, root, demand).ConfigureAwait(false))
         {
+            if (turn is { Error: not KvError.None })
+            {
+                return turn.Error;
+            }
+
             reply = Reply(request, RangeOf(root, request, context, asked).OrThrow());
             turn?.EndRead(reply.Kvs.Length, reply.Size());
         }
 
-        await authorizer.EnterResponseAsync(context, root, demand, reply.Size()).ConfigureAwait(false);
-        return reply;
+        return await SendInTurnAsync(root, demand, reply, context).ConfigureAwait(false);
     }
 
-    private async Task<RangeResponseEncoder> SendInTurnAsync(StoreRoot root, Demand demand, RangeResponseEncoder reply, ServerCallContext context)
+    private async ValueTask<Outcome<RangeResponseEncoder>> SendInTurnAsync(StoreRoot root, Demand demand, RangeResponseEncoder reply, ServerCallContext context)
     {
-        await authorizer.EnterResponseAsync(context, root, demand, reply.Size()).ConfigureAwait(false);
-        return reply;
+        var error = await authorizer.EnterResponseAsync(context, root, demand, reply.Size()).ConfigureAwait(false);
+        return error == KvError.None ? reply : error;
     }
 
     private async ValueTask<RangeResult> CountInTurnAsync(StoreRoot root, RangeRequest request, ServerCallContext context)
     {
         using var turn = await authorizer.EnterReadAsync(context, root, Demand.Of(root.Kv, request)).ConfigureAwait(false);
+        turn?.Error.ThrowIfError();
         var result = RangeOf(root, request, context).OrThrow();
         turn?.EndRead(keys: 0, bytes: 0);
         return result;
@@ -196,6 +212,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
     private async ValueTask<RangeResult> NextInTurnAsync(StoreRoot root, RangeRequest request, RangePager pager, Demand demand, ServerCallContext context)
     {
         using var turn = await authorizer.EnterReadAsync(context, root, demand).ConfigureAwait(false);
+        turn?.Error.ThrowIfError();
         var chunk = pager.Next();
         turn?.EndRead(chunk.Kvs.Length, Reply(request, chunk).Size());
         return chunk;
@@ -212,7 +229,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         var demand = Demand.Of(root.Kv, request);
         if (RequestGate.MayWait(root, demand))
         {
-            return ReadInTurnAsync(root, request, demand, context, asked: 0).AsTask();
+            return ReadInTurnAsync(root, request, demand, context, asked: 0).AsTask().OrThrow();
         }
 
         var result = RangeOf(root, request, context);
@@ -222,7 +239,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         }
 
         var reply = Reply(request, result.Value);
-        return Demand.IsLargeResponse(reply.Size()) ? SendInTurnAsync(root, demand, reply, context) : Task.FromResult(reply);
+        return Demand.IsLargeResponse(reply.Size()) ? SendInTurnAsync(root, demand, reply, context).AsTask().OrThrow() : Task.FromResult(reply);
     }
 
     /// <param name="root">The state.</param>

@@ -17,13 +17,13 @@ public sealed class ReadWindowTests
     [Fact]
     public void A_read_takes_a_whole_slot_until_its_size_is_known()
     {
-        using var first = _window.Enter();
+        using var first = _window.Enter(ReadWindow.SlotWeight);
         Assert.False(HasRoom);
 
         first.Resize(ReadWindow.SlotWeight / 2);
         Assert.True(HasRoom);
 
-        using var second = _window.Enter();
+        using var second = _window.Enter(ReadWindow.SlotWeight);
         second.Resize(100 * ReadWindow.SlotWeight);
         first.Dispose();
         Assert.False(HasRoom);
@@ -38,7 +38,7 @@ public sealed class ReadWindowTests
     [InlineData(true, 10, 5140)]
     public void A_read_that_does_not_end_gives_its_room_up_once(bool isCpuBusy, int slotWeights, int milliseconds)
     {
-        using var stalled = _window.Enter();
+        using var stalled = _window.Enter(ReadWindow.SlotWeight);
         stalled.Resize(slotWeights * ReadWindow.SlotWeight);
         var started = _clock.GetTimestamp();
         var step = TimeSpan.FromMilliseconds(20);
@@ -49,7 +49,7 @@ public sealed class ReadWindowTests
         }
 
         Assert.Equal(milliseconds, _clock.GetElapsedTime(started).TotalMilliseconds);
-        using var next = _window.Enter();
+        using var next = _window.Enter(ReadWindow.SlotWeight);
         stalled.Dispose();
         Assert.False(HasRoom);
     }

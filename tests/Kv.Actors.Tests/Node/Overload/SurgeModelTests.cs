@@ -37,6 +37,88 @@ public sealed class SurgeModelTests
     }
 
     [Fact]
+    public void A_quiet_client_passes_a_thousand_loud_ones_and_the_queue_stays_short()
+    {
+        _member.WritesPerSecond = 2000;
+        var writes = 0;
+        _member.Run(4000, Send);
+        _quiet.Clear();
+        _loud.Clear();
+
+        _member.Run(5000, Send);
+
+        Assert.InRange(Answers, 0.9 * 5 * 2000, 5 * 2000);
+        Assert.All(_quiet, static call => Assert.Equal(WaitResult.Start, call.Result));
+        Assert.InRange(_quiet.Max(static call => call.Delay), 1, 300);
+
+        void Send()
+        {
+            for (var i = 0; i < 8; i++)
+            {
+                var client = (char)('z' + (writes++ % 1000));  // a waiter's client is one character
+                _member.Write($"{client}", Deadline, (result, delay) => _loud.Add((result, delay)));
+            }
+
+            if (_member.Milliseconds % 500 == 0)
+            {
+                _member.Write("q", Deadline, (result, delay) => _quiet.Add((result, delay)));
+            }
+        }
+    }
+
+    [Fact]
+    public void Callers_that_wait_for_their_answers_do_not_keep_an_overload_going()
+    {
+        _member.WritesPerSecond = 500;
+        StartCallers(400);
+        Offer(seconds: 4, perMillisecond: 1, tries: 1, tellsTimeout: true);
+        Assert.True(_member.Queue.IsOverloaded);
+        _member.Run(13_000);
+        _loud.Clear();
+
+        _member.Run(3000);
+
+        Assert.Equal(_loud.Count, Answers);
+        Assert.False(_member.Queue.IsOverloaded);
+    }
+
+    /// <summary>A real member is slow at first, because it is still receiving the burst.</summary>
+    [Fact]
+    public void A_burst_that_looks_hopeless_at_first_is_completed()
+    {
+        for (var i = 0; i < 6000; i++)
+        {
+            _member.Write("l", Deadline, (result, delay) => _loud.Add((result, delay)));
+        }
+
+        _member.WritesPerSecond = 1000;
+        _member.Run(1300);
+        _member.WritesPerSecond = 8000;
+        _member.Run(700);
+
+        Assert.Equal(6000, Answers);
+        Assert.Null(_member.Queue.Report);
+    }
+
+    [Fact]
+    public void Requests_whose_bodies_wait_at_the_client_count_as_a_queue()
+    {
+        var time = new CallTime(MayGiveUp: true, TimeSpan.FromMilliseconds(Deadline));
+        var isShed = false;
+
+        _member.Run(1000, () =>
+        {
+            var received = time with { Age = TimeSpan.FromMilliseconds(0.6 * Deadline) };
+            _member.Queue.Add(new TestWaiter("l", ModelMember.Bytes, received, CancellationToken.None) { Resumed = Answer });
+            isShed = _member.Queue.MayShed(unreceived: 5000) && _member.Queue.ShedsNextOf("l", unreceived: 5000, time);
+        });
+
+        Assert.True(isShed);
+
+        void Answer(TestWaiter waiter, WaitResult result) => _member.Queue.Answered(waiter);
+    }
+
+    [Fact]
     public void A_surge_is_served_when_a_slow_disk_is_the_bottleneck()
     {
         _member.SyncMilliseconds = 200;
