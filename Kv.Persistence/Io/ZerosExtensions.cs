@@ -9,10 +9,11 @@ internal static class ZerosExtensions
     /// <param name="file">Open for writing.</param>
     /// <param name="from">First byte.</param>
     /// <param name="to">End of the part; nothing is written if it is not greater than <paramref name="from"/>.</param>
-    public static void WriteZeros(this IDiskFile file, long from, long to)
+    /// <param name="stops">Asked before each MiB. If it returns true, the rest is not written.</param>
+    public static void WriteZeros(this IDiskFile file, long from, long to, Func<bool>? stops = null)
     {
         var zeros = new byte[Math.Clamp(to - from, 0, ChunkBytes)];
-        for (var offset = from; offset < to; offset += zeros.Length)
+        for (var offset = from; offset < to && stops?.Invoke() != true; offset += zeros.Length)
         {
             file.Write(zeros.AsSpan(0, (int)Math.Min(zeros.Length, to - offset)), offset);
             file.Sync();

@@ -7,7 +7,7 @@ namespace Kv.Persistence.Wal;
 /// Reserved blocks read as zeros, which is how the end of a log is recognized. A synced write to a block that was never written must also update the file's
 /// extents, and may then wait for the file system to write other files, such as a checkpoint. Filling the blocks with zeros avoids that, but doubles the bytes
 /// that each put writes to the disk, so it is done only for logs with small writes. <see cref="Prepare"/> and <see cref="Take"/> may be called from different
-/// threads; one waits for the other.
+/// threads; one waits for the other, but a writer does not wait for the remaining zeros.
 /// </remarks>
 internal sealed class PreallocatedSegments(IDisk disk, string directory, long segmentBytes)
 {
@@ -17,6 +17,7 @@ internal sealed class PreallocatedSegments(IDisk disk, string directory, long se
     private readonly Lock _lock = new();
     private long _ready;          // sequence of the spare on disk, 0 for none
     private long _readyBytes;
+    private volatile bool _isAwaited;
 
     /// <summary>Creates the spare file for <paramref name="sequence"/>, unless a complete one exists.</summary>
     /// <param name="sequence">The sequence of the segment that it will become.</param>
@@ -50,8 +51,10 @@ internal sealed class PreallocatedSegments(IDisk disk, string directory, long se
     /// <param name="minBytes">The minimum acceptable size.</param>
     public IDiskFile Take(long sequence, long minBytes)
     {
+        _isAwaited = true;
         lock (_lock)
         {
+            _isAwaited = false;
             if (_ready != sequence || _readyBytes < minBytes)
             {
                 Make(sequence, Math.Max(minBytes, segmentBytes), hasZeros: false);
@@ -87,7 +90,7 @@ internal sealed class PreallocatedSegments(IDisk disk, string directory, long se
             file.Allocate(bytes);   // allocates contiguously, and reveals a full disk before anything is written
             if (hasZeros)
             {
-                file.WriteZeros(0, bytes);
+                file.WriteZeros(0, bytes, stops: () => _isAwaited);
             }
 
             file.Sync();
