@@ -5,7 +5,7 @@ namespace Kv.Actors.Overload;
 /// <summary>Bounds the large reads between their start and the last byte of their response, so that they end one after the other.</summary>
 /// <remarks>
 /// A slow client must not hold up the others. So a read gives its room up, and continues without it, once the processors have been idle beside it for a while,
-/// or when it has taken far longer than its work.
+/// or when it has taken far longer than its work. While the processors stay idle and no read ends, the window also doubles: many clients may be stalled.
 /// </remarks>
 /// <param name="slots">The number of very large reads that run at once. Smaller ones take a part of a slot.</param>
 internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
@@ -17,7 +17,8 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
 
     private readonly Lock _gate = new();
     private readonly HashSet<Slot> _running = [];
-    private long _usedTicks;
+    private long _usedTicks, _extraTicks;
+    private MonotonicTime _extraUntil;
 
     /// <summary>The weight of a whole slot: a response of 4 MB.</summary>
     public static TimeSpan SlotWeight { get; } = TimeSpan.FromMilliseconds(16);
@@ -32,7 +33,7 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
     public int Count => _running.Count;
 
     /// <inheritdoc/>
-    public bool HasRoom(bool isLarge) => Volatile.Read(ref _usedTicks) < slots * SlotWeight.Ticks;
+    public bool HasRoom(bool isLarge) => Volatile.Read(ref _usedTicks) < (slots * SlotWeight.Ticks) + Volatile.Read(ref _extraTicks);
 
     /// <summary>Takes room for a read.</summary>
     /// <param name="weight">Its work; <see cref="SlotWeight"/> if its size is not known yet.</param>
@@ -41,6 +42,7 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
     {
         var slot = new Slot(this, MonotonicTime.Now(clock), ended) { Weight = weight };
         using var locked = _gate.EnterScope();
+        Volatile.Write(ref _extraTicks, slot.Started < _extraUntil ? _extraTicks : 0);
         _running.Add(slot);
         Interlocked.Add(ref _usedTicks, slot.RoomTicks);
         return slot;
@@ -54,7 +56,13 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
         {
             slot.Idle += isCpuBusy ? TimeSpan.Zero : elapsed;
             var held = now.Since(slot.Started);
-            if (slot.Idle >= _maxIdle || (held > _leastHold && held > MaxSlowdown * slot.Weight))
+            if (slot.Idle >= _maxIdle)
+            {
+                Remove(slot);
+                Interlocked.Add(ref _extraTicks, slot.RoomTicks);
+                _extraUntil = now.Plus(_leastHold);
+            }
+            else if (held > _leastHold && held > MaxSlowdown * slot.Weight)
             {
                 Remove(slot);
             }
@@ -88,6 +96,7 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
         lock (_gate)
         {
             Remove(slot);
+            Volatile.Write(ref _extraTicks, _extraTicks > SlotWeight.Ticks ? _extraTicks / 2 : 0);
         }
 
         Freed?.Invoke();

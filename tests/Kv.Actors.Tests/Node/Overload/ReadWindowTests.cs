@@ -32,6 +32,28 @@ public sealed class ReadWindowTests
         Assert.Equal(0, _window.Count);
     }
 
+    /// <summary>Regression: 64 clients that had stopped reading took their turns one after the other, and the lists of others timed out.</summary>
+    [Fact]
+    public void Many_stalled_reads_are_passed_quickly_and_leave_the_window_at_its_size()
+    {
+        var started = _clock.GetTimestamp();
+        var step = TimeSpan.FromMilliseconds(20);
+        for (var stalled = 0; stalled < 500; stalled++)
+        {
+            _window.Enter(ReadWindow.SlotWeight);
+            while (!HasRoom)
+            {
+                _clock.Advance(step);
+                _window.Check(MonotonicTime.Now(_clock), step, isCpuBusy: false);
+            }
+        }
+
+        Assert.InRange(_clock.GetElapsedTime(started).TotalMilliseconds, 60, 600);
+        _clock.Advance(TimeSpan.FromSeconds(2));
+        using var next = _window.Enter(ReadWindow.SlotWeight);
+        Assert.False(HasRoom);
+    }
+
     [Theory]
     [InlineData(false, 1, 60)]
     [InlineData(true, 1, 1020)]
