@@ -18,6 +18,9 @@ internal sealed class ConnectionWindow
     private int _consumed;
     private volatile int _score;                               // a lost update does no harm
 
+    /// <summary>Whether calls were refused in the last few seconds, and few were accepted since.</summary>
+    public bool HasRefusals => _score > 0;
+
     private int WantedBytes => _score >= ManyRefusals ? SmallBytes : Http2ConnectionLimits.ConnectionWindow;
 
     public void CountCall(bool isRefused) => _score = Math.Clamp(_score + (isRefused ? 2 : -1), 0, MaxScore);

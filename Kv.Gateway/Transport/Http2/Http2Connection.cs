@@ -201,11 +201,24 @@ internal sealed partial class Http2Connection
             }
 
             _input.AdvanceTo(buffer.Start, buffer.End);
-            Output.Flush();
+            FlushAfterRead(isLast: read.IsCompleted || _state == ConnectionState.Over);
             if (read.IsCompleted)
             {
                 return;
             }
+        }
+    }
+
+    /// <summary>The socket is read 4 KiB at a time. A write for each of those reads would be half the cost of a refusal, so refusals share one.</summary>
+    private void FlushAfterRead(bool isLast)
+    {
+        if (_receiveWindow.HasRefusals && !isLast)
+        {
+            Output.QueueFlush();
+        }
+        else
+        {
+            Output.Flush();
         }
     }
 

@@ -34,14 +34,20 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
         }
         else if (Thread.CurrentThread.IsThreadPoolThread)
         {
-            if (!Interlocked.Exchange(ref _isFlushQueued, true))
-            {
-                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
-            }
+            QueueFlush();
         }
         else if (limits.TryQueueHere?.Invoke(this) != true)    // if several flushes are queued, the first sends everything
         {
             Flush();
+        }
+    }
+
+    /// <summary>Flushes on the thread pool, after the calling thread's present work.</summary>
+    public void QueueFlush()
+    {
+        if (!Interlocked.Exchange(ref _isFlushQueued, true))
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
         }
     }
 
