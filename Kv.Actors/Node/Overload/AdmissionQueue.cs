@@ -146,8 +146,13 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
             return false;
         }
 
+        if (!_isOverloaded)
+        {
+            _rates.Count(waiter.Client, now);                  // otherwise ShedsNextOf counts, also the requests that it refuses
+        }
+
         waiter.Queued = now;
-        _waiting.Add(waiter);
+        _waiting.Add(waiter, _rates.IsQuiet(waiter.Client));
         Interlocked.Increment(ref _count);
         if (_timer is null)
         {

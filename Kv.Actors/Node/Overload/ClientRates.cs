@@ -3,13 +3,13 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Overload;
 
-/// <summary>Counts the requests that each client has sent in about the last second. It has no clock and no lock.</summary>
+/// <summary>Counts the requests that each client has sent in about the last two seconds. It has no clock and no lock.</summary>
 /// <remarks>A queue cannot tell a quiet client from a thousand loud ones, because each of them has hardly one request in it.</remarks>
 internal sealed class ClientRates
 {
     private const int LeastLoudRequests = 4;
 
-    private static readonly TimeSpan _halfLife = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _halfLife = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<object, long> _requests = [];
     private long _sum, _squares;
@@ -18,8 +18,11 @@ internal sealed class ClientRates
     /// <summary>The number of clients that send most of the requests; at least 1.</summary>
     public long LoudClients => _sum == 0 ? 1 : (long)Math.Round((double)_sum * _sum / _squares);
 
+    /// <summary>Whether a client sends less than half as many requests as the sender of the average request.</summary>
+    public bool IsQuiet(object client) => AreFew(_requests.GetValueOrDefault(client));
+
     /// <summary>Counts a request.</summary>
-    /// <returns>Whether its client sends at least half as many as the sender of the average request.</returns>
+    /// <returns>Whether its client is loud.</returns>
     public bool Count(object client, MonotonicTime now)
     {
         Decay(now);
@@ -27,7 +30,7 @@ internal sealed class ClientRates
         _squares += (2 * requests) + 1;
         _sum++;
         requests++;
-        return requests >= LeastLoudRequests && 2 * requests * _sum >= _squares;
+        return requests >= LeastLoudRequests && !AreFew(requests);
     }
 
     /// <summary>Forgets old requests, and the clients that have no others.</summary>
@@ -54,4 +57,6 @@ internal sealed class ClientRates
             }
         }
     }
+
+    private bool AreFew(long requests) => 2 * requests * _sum < _squares;
 }

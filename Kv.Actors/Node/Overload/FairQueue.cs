@@ -28,7 +28,8 @@ internal sealed class FairQueue
     /// <summary>Returns the number of a client's waiting requests.</summary>
     public int CountOf(object client) => _small.CountOf(client) + _large.CountOf(client);
 
-    public void Add(Waiter waiter)
+    /// <param name="isQuiet">Whether its client gets the next turn, unless it already has several requests waiting.</param>
+    public void Add(Waiter waiter, bool isQuiet = false)
     {
         var lane = LaneOf(waiter);
         if (!lane.Flows.TryGetValue(waiter.Client, out var flow))
@@ -36,6 +37,13 @@ internal sealed class FairQueue
             flow = new Flow { Sequence = _sequence++ };
             lane.Flows.Add(waiter.Client, flow);
             lane.Turns.AddLast(flow.Turn);
+        }
+
+        if (isQuiet && flow.Waiting.Count <= 1)
+        {
+            flow.Sequence = -1;
+            lane.Turns.Remove(flow.Turn);
+            lane.Turns.AddFirst(flow.Turn);
         }
 
         var place = new Place(waiter, flow) { Sequence = _sequence++ };

@@ -50,7 +50,7 @@ internal sealed class ModelMember
     public void Write(string client, int timeoutMilliseconds, Action<WaitResult, long> ended, bool tellsTimeout = true)
     {
         var time = tellsTimeout ? new CallTime(MayGiveUp: true, TimeSpan.FromMilliseconds(timeoutMilliseconds)) : CallTime.Unknown;
-        if (Queue.ShedsNextOf(client, unreceived: 0, time))
+        if (Queue.MayShed(unreceived: 0) && Queue.ShedsNextOf(client, unreceived: 0, time))
         {
             _refused.Add(ended);
             return;

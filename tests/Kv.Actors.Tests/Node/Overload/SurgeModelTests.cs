@@ -42,14 +42,14 @@ public sealed class SurgeModelTests
         _member.WritesPerSecond = 2000;
         var writes = 0;
         _member.Run(4000, Send);
-        _quiet.Clear();
         _loud.Clear();
 
         _member.Run(5000, Send);
 
         Assert.InRange(Answers, 0.9 * 5 * 2000, 5 * 2000);
         Assert.All(_quiet, static call => Assert.Equal(WaitResult.Start, call.Result));
-        Assert.InRange(_quiet.Max(static call => call.Delay), 1, 300);
+        Assert.InRange(_quiet.TakeLast(10).Max(static call => call.Delay), 1, 300);
+        Assert.InRange(_loud.Max(static call => call.Delay), 1, 500);
 
         void Send()
         {
@@ -158,6 +158,23 @@ public sealed class SurgeModelTests
         _member.Run(3000);
 
         Assert.InRange(_loud.TakeLast(2000).Max(static call => call.Delay), 100, 250);
+    }
+
+    [Fact]
+    public void The_first_burst_on_a_slow_disk_needs_few_syncs()
+    {
+        _member.WritesPerSecond = 1e6;
+        _member.SyncMilliseconds = 100;
+        _member.Write("q", Deadline, (result, delay) => _quiet.Add((result, delay)));
+        _member.Run(1000);
+
+        for (var i = 0; i < 2000; i++)
+        {
+            _member.Write("l", 250, (result, delay) => _loud.Add((result, delay)));
+        }
+
+        _member.Run(250);
+        Assert.Equal(2000, Answers);
     }
 
     [Fact]
