@@ -23,7 +23,6 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
     private readonly FairQueue _waiting = new();
     private readonly Queue<Waiter> _cancelled = new();
     private readonly OverloadDetector _detector = new();
-    private readonly ClientRates _rates = new();
     private readonly TimeSpan[] _shortages = new TimeSpan[Enum.GetValues<Shortage>().Length];
     private readonly IWindow _window;
     private readonly TimeSpan _stallTimeout;
@@ -34,6 +33,7 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
     private bool _isScheduled;
     private volatile bool _isOverloaded;
     private volatile OverloadReport? _report;
+    private ClientRates _rates = new();
     private ITimer? _timer;
     private string _loudest = "";
     private MonotonicTime _nextLoudest;
@@ -273,7 +273,6 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
             var elapsed = now.Since(_checked);
             var shortage = _window.Check(now, elapsed, isCpuBusy: hasBacklog || elapsed > 2 * _checkInterval);
             _shortages[(int)shortage] += elapsed;
-            _rates.Decay(now);
             if (now >= _nextLoudest && _waiting.FindLoudest() is { } loudest)
             {
                 _loudest = loudest.ClientName;
@@ -285,6 +284,10 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
             if (_waiting.Count > 0)
             {
                 ScheduleCheck(now);
+            }
+            else if (!_isOverloaded)
+            {
+                _rates = new ClientRates();                    // it would keep closed connections in memory
             }
         }
 

@@ -34,7 +34,7 @@ internal sealed class ClientRates
     }
 
     /// <summary>Forgets old requests, and the clients that have no others.</summary>
-    public void Decay(MonotonicTime now)
+    private void Decay(MonotonicTime now)
     {
         var halvings = (int)Math.Min(now.Since(_halved).Ticks / _halfLife.Ticks, 63);
         if (halvings == 0)

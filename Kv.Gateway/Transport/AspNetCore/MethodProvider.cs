@@ -38,7 +38,7 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
     {
         private static readonly WriteOptions _withStatus = new(WriteFlags.BufferHint);
 
-        /// <summary>Binds it as a stream of one response, which is the same on the wire. That can fail without exceptions, which cost more than a put.</summary>
+        /// <summary>Binds it as a stream of one response, which is the same on the wire. A stream can fail without a costly exception.</summary>
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler)
         {
             var served = server.Find(method.FullName)!;
