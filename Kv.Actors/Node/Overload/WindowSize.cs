@@ -21,9 +21,6 @@ internal sealed class WindowSize(MonotonicTime created)
     /// <summary>A member may always have this part of the cluster's work in progress, so that other members cannot crowd it out.</summary>
     private const int LeastPart = 8;
 
-    /// <summary>A slow disk or network multiplies the usual size by up to this much, so that a burst need not wait for the window to grow.</summary>
-    private const int MostUsualFactor = 8;
-
     private static readonly TimeSpan _roundTime = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The work beside which a write has not queued. It exceeds the least windows of five members.</summary>
@@ -92,8 +89,7 @@ internal sealed class WindowSize(MonotonicTime created)
         var meanDelay = Max(_round.Delays / _round.Writes, TimeSpan.FromTicks(1));
         var factor = Math.Clamp(AllowedDelay / meanDelay, 0.25, _round.WasFull ? 2 : 1);
         var leastPart = _round.AppliedWork / _round.Writes / LeastPart;
-        var usual = Usual * Math.Min(AllowedDelay / Target, MostUsualFactor);
-        var least = Max(leastPart, isOverloaded ? Least : usual);
+        var least = Max(leastPart, isOverloaded ? Least : Usual);
         Size = Max(least, Size * factor);
     }
 

@@ -161,23 +161,6 @@ public sealed class SurgeModelTests
     }
 
     [Fact]
-    public void The_first_burst_on_a_slow_disk_needs_few_syncs()
-    {
-        _member.WritesPerSecond = 1e6;
-        _member.SyncMilliseconds = 100;
-        _member.Write("q", Deadline, (result, delay) => _quiet.Add((result, delay)));
-        _member.Run(1000);
-
-        for (var i = 0; i < 2000; i++)
-        {
-            _member.Write("l", 250, (result, delay) => _loud.Add((result, delay)));
-        }
-
-        _member.Run(250);
-        Assert.Equal(2000, Answers);
-    }
-
-    [Fact]
     public void Callers_that_a_long_stall_has_made_late_recover()
     {
         StartCallers(2000);
