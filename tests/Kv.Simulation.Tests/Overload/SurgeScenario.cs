@@ -39,6 +39,7 @@ internal sealed class SurgeScenario(ConsulWorld cluster, bool tellsTimeouts)
         var target = cluster.World.Machines.First(machine => machine.Process!.Raft!.Role == Role.Leader == isAtLeader);
         var term = target.Process!.Raft!.Term;
         cluster.World.Links.KeepsOrder = true;                 // a forwarded write that is overtaken is lost
+        cluster.World.Links.Loss = 0;                          // a lost one times out without any surge
         cluster.World.StoreDelay = DelayOfStore;
         var quiet = HoldLeaseAsync(cluster.NewClient(), target);
         var loud = cluster.NewClient();
