@@ -19,6 +19,7 @@ internal sealed class ClickHouseServer : IAsyncDisposable
     /// <param name="ports">The ports of ZooKeeper's servers.</param>
     public ClickHouseServer(string replica, IEnumerable<int> ports, TimeSpan sessionTimeout)
     {
+        Replica = replica;
         var port = FreePorts.Next(3);
         var settings = Path.Combine(_folder, "config.xml");
         File.WriteAllText(settings, $"""
@@ -46,6 +47,8 @@ internal sealed class ClickHouseServer : IAsyncDisposable
         _http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
         _process = BackgroundProcess.Start(Program, [$"--config-file={settings}"], _log.Enqueue, _folder);
     }
+
+    public string Replica { get; }
 
     /// <summary>The warnings and errors so far, without stack traces.</summary>
     public string Log => string.Join('\n', _log.Where(static line => line.Length > 0 && !line.Contains(" [0x", StringComparison.Ordinal)));

@@ -47,7 +47,10 @@ public sealed class ZooKeeperFaultTests(ITestOutputHelper output)
             await InsertAsync();
             foreach (var replica in replicas)
             {
-                await replica.RepeatAsync("select count(), uniqExact(n), max(n) from t", $"{rows}\t{rows}\t{rows}");
+                // If a commit is lost with its connection, ClickHouse keeps the unregistered part for minutes, with ZooKeeper too.
+                var parts = $"select name from system.zookeeper where path = '/tables/t/replicas/{replica.Replica}/parts'";
+                var totals = $"select count(), uniqExact(n), max(n) from (select n, _part from t) where _part in ({parts})";
+                await replica.RepeatAsync(totals, $"{rows}\t{rows}\t{rows}");
                 await replica.RepeatAsync("select is_readonly, active_replicas, queue_size from system.replicas", "0\t2\t0");
             }
 
