@@ -28,6 +28,7 @@ internal sealed class WindowSize(MonotonicTime created)
 
     private TimeSpan _baseDelay = TimeSpan.FromSeconds(1);
     private TimeSpan _lastShortest = TimeSpan.MaxValue, _earlierShortest = TimeSpan.MaxValue;
+    private TimeSpan _lastDelay;
     private Round _round = new(created);
 
     /// <summary>About 700 small writes, or 1.3 MB. Only an overloaded member has less, so that a burst never meets a small window.</summary>
@@ -45,18 +46,30 @@ internal sealed class WindowSize(MonotonicTime created)
     /// <summary>Makes room for further writes, because those in progress are stuck or lost.</summary>
     public void Widen() => Size += Usual;
 
+    /// <summary>Enlarges a full window while its writes wait only for syncs and round trips. A burst would otherwise need many of those in a row.</summary>
+    /// <param name="stalled">The time since a write was last applied.</param>
+    public void GrowUnlessQueued(TimeSpan stalled)
+    {
+        var baseDelay = Min(_baseDelay, _round.Shortest);      // until the first round ends, the former is a guess
+        if (Max(stalled, _lastDelay) <= BaseDelays * baseDelay)
+        {
+            Size *= 4;
+        }
+    }
+
     /// <summary>Counts a write that was applied.</summary>
     /// <param name="appliedWork">The work of all members' writes that were applied while it was in progress, including its own.</param>
     /// <param name="isFull">Whether the window has no room.</param>
     public void Record(MonotonicTime started, MonotonicTime now, TimeSpan weight, TimeSpan appliedWork, bool isFull, bool isOverloaded)
     {
+        var delay = now.Since(started);
+        _lastDelay = delay;
         _round.WasFull |= isFull;
         if (started < _round.Began)
         {
             return;                                            // it has met the previous size
         }
 
-        var delay = now.Since(started);
         if (_round.Writes++ == 0)
         {
             _round.FirstEnd = now;

@@ -72,10 +72,14 @@ internal sealed class WriteWindow(ProposalTable proposals, int maxProposals, lon
         if (IsFull && _stalled >= _stall)
         {
             _size.Widen();
-            Volatile.Write(ref _sizeTicks, _size.Size.Ticks);
             _stalled = TimeSpan.Zero;
         }
+        else if (IsFull && !isCpuBusy && !IsOverloaded())
+        {
+            _size.GrowUnlessQueued(_stalled);
+        }
 
+        Volatile.Write(ref _sizeTicks, _size.Size.Ticks);
         return isCpuBusy ? Shortage.Cpu : FindShortage();
     }
 }

@@ -118,6 +118,25 @@ public sealed class SurgeModelTests
         void Answer(TestWaiter waiter, WaitResult result) => _member.Queue.Answered(waiter);
     }
 
+    /// <summary>Regression: the burst took a sync for each 285 writes.</summary>
+    [Fact]
+    public void The_first_burst_on_a_slow_disk_needs_few_syncs()
+    {
+        _member.WritesPerSecond = 1e6;
+        _member.SyncMilliseconds = 50;
+        StartCallers(1);
+        _member.Run(1000);
+
+        for (var i = 0; i < 2500; i++)
+        {
+            _member.Write("b", Deadline, (result, delay) => _quiet.Add((result, delay)));
+        }
+
+        _member.Run(3 * 50);
+
+        Assert.Equal(2500, _quiet.Count(static call => call.Result == WaitResult.Start));
+    }
+
     [Fact]
     public void A_surge_is_served_when_a_slow_disk_is_the_bottleneck()
     {
