@@ -14,6 +14,7 @@ internal sealed class SurgeCommand(Option<string> gateway, Option<string> baseli
     private readonly Option<int> _deadline = Number("--deadline-ms", "The deadline of each call.", 2000);
     private readonly Option<int> _tries = Number("--tries", "The attempts of each call, without a pause.", 1);
     private readonly Option<int> _seconds = Number("--seconds", "Length of the surge.", 20);
+    private readonly Option<int> _connections = Number("--connections", "The loud connections to each member.", 4);
     private readonly Option<int> _agents = Number("--agents", "The agents that start together.", 300);
     private readonly Option<bool> _alone = new("--alone") { Description = "Leaves the baseline out." };
     private readonly Option<string?> _chart = new("--chart") { Description = "An SVG file for the chart of answers against offered load." };
@@ -29,7 +30,8 @@ internal sealed class SurgeCommand(Option<string> gateway, Option<string> baseli
     {
         var command = new Command("surge", "Offers more than the servers can do, and prints what their clients get. Needs root.")
         {
-            _kind, _factors, _millicores, _valueBytes, _deadline, _tries, _seconds, _agents, _alone, _chart, members, gateway, baseline, flags, dataRoot,
+            _kind, _factors, _millicores, _valueBytes, _deadline, _tries, _seconds, _connections, _agents, _alone, _chart,
+            members, gateway, baseline, flags, dataRoot,
         };
         command.SetAction((parsed, _) => RunAsync(parsed));
         return command;
@@ -65,7 +67,8 @@ internal sealed class SurgeCommand(Option<string> gateway, Option<string> baseli
 
         var deadline = TimeSpan.FromMilliseconds(parsed.GetValue(_deadline));
         var length = TimeSpan.FromSeconds(parsed.GetValue(_seconds));
-        var plan = new SurgePlan(parsed.GetValue(_kind) == "lists", parsed.GetValue(_valueBytes), deadline, parsed.GetValue(_tries), length);
+        var isLists = parsed.GetValue(_kind) == "lists";
+        var plan = new SurgePlan(isLists, parsed.GetValue(_valueBytes), deadline, parsed.GetValue(_tries), length, parsed.GetValue(_connections));
         await (parsed.GetValue(_kind) == "agents" ? CompareAgentsAsync(parsed, kinds, plan) : CompareSurgesAsync(parsed, kinds, plan));
     }
 

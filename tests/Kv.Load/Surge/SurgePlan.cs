@@ -4,4 +4,5 @@ namespace Kv.Load.Surge;
 /// <param name="Lists">Whether the calls are lists of 1,000 keys; otherwise they are puts.</param>
 /// <param name="Tries">The attempts of each call, without a pause between them.</param>
 /// <param name="Length">The time for which the surge lasts.</param>
-internal sealed record SurgePlan(bool Lists, int ValueBytes, TimeSpan Deadline, int Tries, TimeSpan Length);
+/// <param name="Connections">The loud connections to each member.</param>
+internal sealed record SurgePlan(bool Lists, int ValueBytes, TimeSpan Deadline, int Tries, TimeSpan Length, int Connections);

@@ -9,7 +9,7 @@ namespace Kv.Load.Surge;
 internal sealed class SurgeRun(Target server, SurgePlan plan)
 {
     private const string Put = "/etcdserverpb.KV/Put", Range = "/etcdserverpb.KV/Range", Prefix = "surge/";
-    private const int Keys = 3000, ListKeys = 1000, ConnectionsPerMember = 4, PeriodSeconds = 5, MaxRecoverySeconds = 30;
+    private const int Keys = 3000, ListKeys = 1000, PeriodSeconds = 5, MaxRecoverySeconds = 30;
     private const double OrdinaryFactor = 0.3;
 
     private long _calls, _answered, _failed, _running;
@@ -30,7 +30,7 @@ internal sealed class SurgeRun(Target server, SurgePlan plan)
     public async Task<SurgeResult> RunAsync(double factor)
     {
         await FillAsync(server, plan.ValueBytes);
-        using var loud = await OpenAsync(ConnectionsPerMember * server.Clients.Count);
+        using var loud = await OpenAsync(plan.Connections * server.Clients.Count);
         using var own = await OpenAsync(1);
         var capacity = await MeasureCapacityAsync(loud);
         var termBefore = await ReadTermAsync();
@@ -71,7 +71,7 @@ internal sealed class SurgeRun(Target server, SurgePlan plan)
     /// <summary>The capacity is the rate of callers that each wait for their answer, and are too few to miss a deadline.</summary>
     private async Task<double> MeasureCapacityAsync(Connections connections)
     {
-        var callers = plan.Lists ? connections.Count : 256;
+        var callers = plan.Lists ? 4 * server.Clients.Count : Math.Max(256, connections.Count);
         var clock = Stopwatch.StartNew();
         await Task.WhenAll(Enumerable.Range(0, callers).Select(async caller =>
         {
