@@ -12,7 +12,7 @@ internal sealed partial class RequestGate
     /// <summary>The present or recent overload of writes; null if there is none.</summary>
     public OverloadReport? WriteOverload => RecentOf(_writeQueue);
 
-    /// <summary>The same for large reads.</summary>
+    /// <summary>The same for reads.</summary>
     public OverloadReport? ReadOverload => new[] { RecentOf(_largeReads.Queue), RecentOf(_mediumReads.Queue) }.MaxBy(static report => report?.At);
 
     /// <summary>Whether <see cref="ShedsWriteOf"/> must be asked. It takes no lock.</summary>
@@ -22,6 +22,12 @@ internal sealed partial class RequestGate
     /// <param name="client">As <see cref="Requester.Client"/>.</param>
     /// <param name="unreceived">The client's earlier requests whose bodies are still on their way.</param>
     public bool ShedsWriteOf(object client, int unreceived, in CallTime time) => Sheds(_writeQueue, client, unreceived, time);
+
+    /// <inheritdoc cref="AdmissionQueue.Abandoned"/>
+    public void Abandoned(bool isWrite, in CallTime time, Func<string> clientName) => (isWrite ? _writeQueue : _mediumReads.Queue).Abandoned(time, clientName);
+
+    /// <summary>Decides about a read that has waited in its socket, and counts its refusal.</summary>
+    public bool ShedsReadOf(object client, in CallTime time) => _mediumReads.Queue.IsOverloaded && Sheds(_mediumReads.Queue, client, unreceived: 0, time);
 
     private bool Sheds(AdmissionQueue queue, object client, int unreceived, in CallTime time)
     {

@@ -124,6 +124,22 @@ internal sealed class AdmissionQueue : IThreadPoolWorkItem
         _isOverloaded = _detector.IsOverloaded(now);
     }
 
+    /// <summary>Reports a request that has waited in a socket until its deadline had passed, or its caller had left.</summary>
+    /// <param name="clientName">Identifies the client for an operator. It is called rarely.</param>
+    public void Abandoned(in CallTime time, Func<string> clientName)
+    {
+        using var locked = _gate.EnterScope();
+        var now = Now;
+        if (_detector.Abandoned(time, now))
+        {
+            _loudest = clientName();
+            _shortages[(int)Shortage.Cpu] += OverloadDetector.ShortWait;
+            Publish(now);
+        }
+
+        _isOverloaded = _detector.IsOverloaded(now);
+    }
+
     void IThreadPoolWorkItem.Execute()
     {
         while (TakeNext(out var result) is { } waiter)

@@ -12,6 +12,8 @@ internal readonly record struct CallTime(bool MayGiveUp, TimeSpan? Timeout = nul
     /// <summary>A caller that disconnects when its time is up.</summary>
     public static CallTime Unknown => new(MayGiveUp: true);
 
+    public bool IsExpired => Age >= Timeout;
+
     /// <summary>Whether the request has already spent much of its time, such as behind others in its connection.</summary>
     public bool IsDelayed => Timeout is { } timeout && Age.Ticks > timeout.Ticks / 4;
 }

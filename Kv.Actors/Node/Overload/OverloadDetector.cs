@@ -12,7 +12,10 @@ namespace Kv.Actors.Overload;
 /// Loud clients are refused much earlier, because a long queue survives garbage collections and so lowers the capacity. Every few seconds the queue may grow
 /// again until the next refusal. Otherwise callers that only wait for their answers would be refused for ever.
 /// </para>
-/// <para>Only an answer ends an interval. So a stalled disk or an election, however many callers give up in it, counts as one interval.</para>
+/// <para>
+/// An answer ends an interval, and a caller that leaves the queue does not. So a stalled disk or an election counts as one interval. Callers that leave before
+/// their requests reach the queue also end one, because a member that is too busy to receive requests answers none.
+/// </para>
 /// </remarks>
 internal sealed class OverloadDetector
 {
@@ -22,6 +25,9 @@ internal sealed class OverloadDetector
     /// <summary>An interval is bad if it has lost more than one of so many requests.</summary>
     private const int ToleratedPart = 16;
 
+    /// <summary>The callers that must leave to end an interval. Requests that need not wait are not counted, so their share is unknown.</summary>
+    private const int LeastAbandoned = 16;
+
     private const int BadIntervalsOfOverload = 3;
     private const double MostWait = 3.0 / 4, LeastWait = 1.0 / 4, WaitRecovery = 1.05;
 
@@ -30,8 +36,8 @@ internal sealed class OverloadDetector
     /// <summary>The time without a refusal or a bad interval after which an overload has ended.</summary>
     private static readonly TimeSpan _calm = TimeSpan.FromSeconds(2);
 
-    /// <summary>The length of the short queue, and the time for which it is kept. It outlasts a container's CPU throttling of up to 100 ms.</summary>
-    private static readonly TimeSpan _shortWait = TimeSpan.FromMilliseconds(150), _shortPeriod = TimeSpan.FromSeconds(10);
+    /// <summary>The time for which the queue is kept at <see cref="ShortWait"/>.</summary>
+    private static readonly TimeSpan _shortPeriod = TimeSpan.FromSeconds(10);
 
     private Tally _current;
     private long _lost, _all;                                  // since the first bad interval
@@ -42,8 +48,14 @@ internal sealed class OverloadDetector
     private double _waitPart = MostWait;
     private TimeSpan? _patience;                               // after which callers without a timeout have left
 
+    /// <summary>The length of the short queue. It outlasts a container's CPU throttling of up to 100 ms.</summary>
+    public static TimeSpan ShortWait { get; } = TimeSpan.FromMilliseconds(150);
+
     /// <summary>The part of the requests that were refused or missed since the first bad interval.</summary>
     public double LostShare => (double)_lost / Math.Max(1, _all);
+
+    /// <summary>A longer interval includes a stall or an idle time, so its rate says nothing.</summary>
+    private static TimeSpan LongestInterval => 4 * _interval;
 
     public bool IsOverloaded(MonotonicTime now) => now < _overloadedUntil;
 
@@ -51,17 +63,17 @@ internal sealed class OverloadDetector
     /// <remarks>Until a request is lost, the overload is only a forecast, and a burst that has arrived whole may still be completed.</remarks>
     public bool Sheds(Waiter waiter, MonotonicTime now) => _lost + _current.Lost > 0 && waiter.AgeAt(now) > MaxWaitOf(waiter.Time, now);
 
-    /// <summary>Whether a loud client's request behind so many others is refused. A third of its time is left for errors of this estimate.</summary>
+    /// <summary>Whether a loud client's request is refused for its age, or for the number ahead of it. A third of its time is left for errors.</summary>
     public bool ShedsBehind(long waiting, in CallTime time, MonotonicTime now)
     {
-        if (waiting <= LeastWaiting || MaxWaitOf(time, now) is not { } maxWait)
+        if (MaxWaitOf(time, now) is not { } maxWait)
         {
             return false;
         }
 
         var longSeconds = maxWait.TotalSeconds * 2 / 3;
-        var seconds = now < _shortUntil ? Math.Min(longSeconds, _shortWait.TotalSeconds) : longSeconds;
-        return waiting > _answersPerSecond * seconds;
+        var seconds = now < _shortUntil ? Math.Min(longSeconds, ShortWait.TotalSeconds) : longSeconds;
+        return time.Age.TotalSeconds > seconds || waiting > Math.Max(LeastWaiting, _answersPerSecond * seconds);
     }
 
     /// <summary>Notes a request behind so many others. Those whose bodies wait for flow control are a queue that only their headers show.</summary>
@@ -85,14 +97,21 @@ internal sealed class OverloadDetector
     }
 
     /// <summary>Counts a request whose caller has left, or whose deadline has passed.</summary>
-    public void Missed(Waiter waiter, MonotonicTime now)
+    public void Missed(Waiter waiter, MonotonicTime now) => Missed(waiter.Time with { Age = waiter.AgeAt(now) });
+
+    /// <summary>Counts a request whose caller has left before it reached the queue.</summary>
+    /// <returns>Whether this has ended a bad interval of an overload.</returns>
+    public bool Abandoned(in CallTime time, MonotonicTime now)
     {
-        _current.Missed++;
-        if (waiter.Time == CallTime.Unknown)
+        if (now.Since(_intervalStart) >= LongestInterval)
         {
-            _current.Left++;
-            _current.LeftAfter += waiter.AgeAt(now);
+            _current = default;                                // occasional ones must not add up
+            _intervalStart = now;
+            _badIntervals = IsOverloaded(now) ? _badIntervals : 0;
         }
+
+        Missed(time);
+        return _current.Missed >= LeastAbandoned && now.Since(_intervalStart) >= _interval && EndInterval(time, waiting: 0, now);
     }
 
     /// <summary>Counts a request that has run.</summary>
@@ -110,18 +129,29 @@ internal sealed class OverloadDetector
         }
 
         _current.Answers++;
-        return now.Since(_intervalStart) >= _interval && EndInterval(waiting.Oldest ?? waiter, waiting.Count, now);
+        var oldest = waiting.Oldest ?? waiter;
+        return now.Since(_intervalStart) >= _interval && EndInterval(oldest.Time with { Age = oldest.AgeAt(now) }, waiting.Count, now);
+    }
+
+    private void Missed(in CallTime time)
+    {
+        _current.Missed++;
+        if (time is { MayGiveUp: true, Timeout: null })
+        {
+            _current.Left++;
+            _current.LeftAfter += time.Age;
+        }
     }
 
     /// <returns>Null if the request may wait until its caller leaves.</returns>
     private TimeSpan? MaxWaitOf(in CallTime time, MonotonicTime now) => IsOverloaded(now) && time.MayGiveUp ? (time.Timeout ?? _patience) * _waitPart : null;
 
-    private bool EndInterval(Waiter oldest, int waiting, MonotonicTime now)
+    private bool EndInterval(in CallTime oldest, int waiting, MonotonicTime now)
     {
         var ended = _current;
         var length = now.Since(_intervalStart);
         var rate = ended.Answers / length.TotalSeconds;
-        var isHopeless = length < 4 * _interval && IsHopeless(oldest, waiting, Math.Max(rate, _answersPerSecond), now);
+        var isHopeless = length < LongestInterval && IsHopeless(oldest, waiting, Math.Max(rate, _answersPerSecond));
         var isBad = isHopeless || ended.Lost * ToleratedPart > ended.All;
         var wasOverloaded = IsOverloaded(now);
         _current = default;
@@ -156,9 +186,9 @@ internal sealed class OverloadDetector
     }
 
     /// <summary>Whether the oldest request has used half of its timeout, and the queue would take a whole one. Then misses are likely.</summary>
-    private bool IsHopeless(Waiter oldest, int waiting, double answersPerSecond, MonotonicTime now)
+    private bool IsHopeless(in CallTime oldest, int waiting, double answersPerSecond)
     {
-        if (oldest.Time.Timeout is not { } timeout || oldest.AgeAt(now) <= timeout / 2)
+        if (oldest.Timeout is not { } timeout || oldest.Age <= timeout / 2)
         {
             return false;
         }

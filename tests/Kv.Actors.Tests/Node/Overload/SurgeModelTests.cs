@@ -118,6 +118,36 @@ public sealed class SurgeModelTests
         void Answer(TestWaiter waiter, WaitResult result) => _member.Queue.Answered(waiter);
     }
 
+    [Fact]
+    public void Requests_that_expire_in_the_sockets_begin_an_overload_in_which_a_loud_client_s_old_requests_are_refused()
+    {
+        var fresh = new CallTime(MayGiveUp: true, TimeSpan.FromMilliseconds(Deadline));
+        var old = fresh with { Age = TimeSpan.FromMilliseconds(0.6 * Deadline) };
+
+        _member.Run(1000, () => _member.Queue.Abandoned(fresh with { Age = TimeSpan.FromMilliseconds(Deadline) }, static () => "l"));
+
+        Assert.Equal(("l", Shortage.Cpu), (_member.Queue.Report!.Client, _member.Queue.Report.Shortage));
+        _member.Run(100, () => Assert.False(_member.Queue.ShedsNextOf("l", unreceived: 0, fresh)));
+        Assert.True(_member.Queue.ShedsNextOf("l", unreceived: 0, old));
+        Assert.False(_member.Queue.ShedsNextOf("q", unreceived: 0, old));
+    }
+
+    [Theory]
+    [InlineData(100, 1)]
+    [InlineData(5000, 1000)]
+    public void Callers_that_give_up_now_and_then_are_no_overload(int everyMilliseconds, int callers)
+    {
+        _member.Run(60_000, () =>
+        {
+            for (var left = _member.Milliseconds % everyMilliseconds == 0 ? callers : 0; left > 0; left--)
+            {
+                _member.Queue.Abandoned(CallTime.Unknown with { Age = TimeSpan.FromSeconds(1) }, static () => "l");
+            }
+        });
+
+        Assert.Null(_member.Queue.Report);
+    }
+
     /// <summary>Regression: the burst took a sync for each 285 writes.</summary>
     [Fact]
     public void The_first_burst_on_a_slow_disk_needs_few_syncs()
