@@ -2,8 +2,10 @@ using System.Net;
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Overload;
 using Kv.Gateway.AspNetCore;
 using Kv.Gateway.Config;
+using Kv.Gateway.Grpc;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;
@@ -41,7 +43,7 @@ internal static class GatewayHost
         var connections = new ConnectionLimit(() => node().Memory, memory, log, TimeProvider.System);
         open ??= Task.CompletedTask;
         listeners.ForEach(new ListenerBinder(kestrel, tls, memory, connections, Http2Server(options, memory, dispatcher, node, open)).Add);
-        var sockets = CreateSocketFactory(options, open, log, libraries);
+        var sockets = CreateSocketFactory(options, node, open, log, libraries);
         return new GatewayServer(new KestrelServer(Options.Create(kestrel), sockets, libraries), pipeline, protocols, stopping);
     }
 
@@ -118,7 +120,7 @@ internal static class GatewayHost
         return _ => connection => new Http2Connection(connection, dispatcher, limits, TimeProvider.System).RunAsync();
     }
 
-    private static GuardedListenerFactory CreateSocketFactory(KvServerOptions options, Task open, ILogger log, ILoggerFactory libraries)
+    private static GuardedListenerFactory CreateSocketFactory(KvServerOptions options, Func<KvNode> node, Task open, ILogger log, ILoggerFactory libraries)
     {
         // Inline scheduling avoids a thread switch: a request is served on the thread that received it, and sent on the thread that wrote it.
         var sockets = new SocketTransportOptions
@@ -130,7 +132,19 @@ internal static class GatewayHost
         };
         var reserve = HandleReserve.OfProcess();
         var turnedAway = new TurnedAwayClients(reserve, log, TimeProvider.System);
-        return new GuardedListenerFactory(new DeferredListenerFactory(open, options, Options.Create(sockets), libraries), ReserveAt, _ => turnedAway.Log());
+        return new GuardedListenerFactory(new DeferredListenerFactory(open, options, Options.Create(sockets), libraries), ReserveAt, _ => turnedAway.Log())
+        {
+            Abandoned = ReportAbandoned,
+        };
+
+        // The request is unknown, and counts as a write.
+        void ReportAbandoned(EndPoint? client, TimeSpan wait)
+        {
+            if (open.IsCompletedSuccessfully)
+            {
+                node().Gate.Abandoned(isWrite: true, CallTime.Unknown with { Age = wait }, () => CallContextExtensions.MachineOf(client));
+            }
+        }
 
         // The metrics URLs must still answer when clients have used up their file handles: that is when the metrics are needed most.
         HandleReserve ReserveAt(EndPoint endpoint) => options.ListenFlagOf(endpoint) == "listen-metrics-urls" ? reserve.ForPeersAndMetrics : reserve;

@@ -1,3 +1,4 @@
+using System.Net;
 using Grpc.Core;
 using Kv.Actors.Model;
 using Kv.Gateway.Http2.Calls;
@@ -66,9 +67,13 @@ internal static class CallContextExtensions
     public static bool WaitsForLock(string method) => method is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
 
     /// <summary>Returns the client's machine, such as <c>ipv4:10.0.0.1</c>.</summary>
-    public static string PeerWithoutPort(this ServerCallContext context)
+    public static string PeerWithoutPort(this ServerCallContext context) => WithoutPort(context.Peer);
+
+    /// <summary>Returns the same for an address.</summary>
+    public static string MachineOf(EndPoint? client) => WithoutPort(GrpcCall.PeerOf(client));
+
+    private static string WithoutPort(string peer)
     {
-        var peer = context.Peer;
         var colon = peer.LastIndexOf(':');
         return colon < 0 ? peer : peer[..colon];
     }

@@ -15,6 +15,9 @@ internal sealed class GuardedListener(IConnectionListener inner, HandleReserve r
 
     private uint _accepts;
 
+    /// <summary>Called for each client that has given up in the backlog of a busy member, with its wait.</summary>
+    public Action<EndPoint?, TimeSpan>? Abandoned { get; init; }
+
     /// <inheritdoc/>
     public EndPoint EndPoint => inner.EndPoint;
 
@@ -30,7 +33,17 @@ internal sealed class GuardedListener(IConnectionListener inner, HandleReserve r
         {
             // Logs, the audit log and address checks see an IPv4 client the same way on every kind of socket.
             (connection.LocalEndPoint, connection.RemoteEndPoint) = (DualStack.Unmap(connection.LocalEndPoint), DualStack.Unmap(connection.RemoteEndPoint));
-            if (connection.Features.Get<IConnectionSocketFeature>() is not { Socket: { } socket } || !reserve.IsTouchedBy(socket))
+            if (connection.Features.Get<IConnectionSocketFeature>() is not { Socket: { } socket })
+            {
+                return connection;
+            }
+
+            if (Abandoned is not null && ThreadPool.PendingWorkItemCount > 0 && AbandonedConnections.FindWait(socket) is { } wait)
+            {
+                Abandoned(connection.RemoteEndPoint, wait);
+            }
+
+            if (!reserve.IsTouchedBy(socket))
             {
                 return connection;
             }

@@ -10,10 +10,16 @@ namespace Kv.Gateway.Kestrel;
 internal sealed class GuardedListenerFactory(IConnectionListenerFactory inner, Func<EndPoint, HandleReserve> reserve, Action<EndPoint?> turnedAway)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
+    /// <inheritdoc cref="GuardedListener.Abandoned"/>
+    public Action<EndPoint?, TimeSpan>? Abandoned { get; init; }
+
     /// <inheritdoc/>
     public bool CanBind(EndPoint endpoint) => inner is not IConnectionListenerFactorySelector selector || selector.CanBind(endpoint);
 
     /// <inheritdoc/>
-    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
-        new GuardedListener(await inner.BindAsync(endpoint, cancellationToken).ConfigureAwait(false), reserve(endpoint), turnedAway);
+    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        var listener = await inner.BindAsync(endpoint, cancellationToken).ConfigureAwait(false);
+        return new GuardedListener(listener, reserve(endpoint), turnedAway) { Abandoned = Abandoned };
+    }
 }

@@ -54,13 +54,7 @@ internal abstract partial class GrpcCall : ServerCallContext
     protected override string HostCore => "";
 
     /// <inheritdoc/>
-    protected override string PeerCore => Transport.Remote switch
-    {
-        IPEndPoint { AddressFamily: AddressFamily.InterNetworkV6 } address => $"ipv6:{address}",
-        IPEndPoint address => $"ipv4:{address}",
-        { } other => $"unix:{other}",
-        null => "unknown",
-    };
+    protected override string PeerCore => PeerOf(Transport.Remote);
 
     /// <inheritdoc/>
     protected override Metadata RequestHeadersCore => _headers ??= Transport.Metadata();
@@ -97,6 +91,15 @@ internal abstract partial class GrpcCall : ServerCallContext
             return _over.Token;
         }
     }
+
+    /// <summary>Formats a client's address as <see cref="ServerCallContext.Peer"/>.</summary>
+    public static string PeerOf(EndPoint? remote) => remote switch
+    {
+        IPEndPoint { AddressFamily: AddressFamily.InterNetworkV6 } address => $"ipv6:{address}",
+        IPEndPoint address => $"ipv4:{address}",
+        { } other => $"unix:{other}",
+        null => "unknown",
+    };
 
     /// <summary>Returns a header of the request without copying the others; null when it is missing.</summary>
     /// <param name="name">In lower case.</param>
