@@ -12,7 +12,7 @@ internal static class OverloadRules
 
     private static Finding? Find(MemberFacts member)
     {
-        (string Requests, OverloadFigures? Figures)[] kinds = [("writes", member.Health.WriteOverload), ("large reads", member.Health.ReadOverload)];
+        (string Requests, OverloadFigures? Figures)[] kinds = [("writes", member.Health.WriteOverload), ("reads", member.Health.ReadOverload)];
         var worst = kinds.MaxBy(static kind => (IsPresent(kind.Figures), kind.Figures?.LostShare));
         if (worst.Figures is not { } figures)
         {

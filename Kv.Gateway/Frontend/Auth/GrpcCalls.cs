@@ -21,18 +21,35 @@ internal static class GrpcCalls
         TryDisposeAfterResponse = static (call, held) => TryDisposeAfterResponse((ServerCallContext)call, held),
     };
 
-    /// <summary>Whether the gate sheds a write whose headers have just arrived.</summary>
-    public static bool ShedsWriteOf(ICallClient client, RequestGate gate)
+    /// <summary>Whether the gate sheds a read or write whose headers have just been read.</summary>
+    public static bool Sheds(ICallClient client, bool isWrite, RequestGate gate)
     {
-        if (!gate.MayShedWrite(client.UnreceivedCalls))
+        var delay = client.InputDelay;
+        var mayShedWrite = isWrite && gate.MayShedWrite(client.UnreceivedCalls);
+        if (delay <= OverloadDetector.ShortWait && !mayShedWrite)
         {
             return false;
         }
 
+        var time = new CallTime(MayGiveUp: true, GrpcTimeout.Find(client.Header(GrpcTimeout.Header)), delay);
+        if (time.IsExpired && delay > OverloadDetector.ShortWait)
+        {
+            ReportExpired(client, isWrite, time, gate);
+            return true;
+        }
+
         var features = (client as ICallTransport)?.Features ?? (client as HttpCallClient)?.Features;
-        var time = GrpcTimeout.Find(client.Header(GrpcTimeout.Header)) is { } timeout ? new CallTime(MayGiveUp: true, timeout) : CallTime.Unknown;
-        return ConnectionOf(features) is { } connection && gate.ShedsWriteOf(connection, client.UnreceivedCalls, time);
+        if (ConnectionOf(features) is not { } connection)
+        {
+            return false;
+        }
+
+        return isWrite ? mayShedWrite && gate.ShedsWriteOf(connection, client.UnreceivedCalls, time) : gate.ShedsReadOf(connection, time);
     }
+
+    /// <summary>A method of its own, so that other calls do not allocate the closure.</summary>
+    private static void ReportExpired(ICallClient client, bool isWrite, in CallTime time, RequestGate gate) =>
+        gate.Abandoned(isWrite, time, () => CallContextExtensions.MachineOf(client.Remote));
 
     private static ClientAccount? ConnectionOf(IFeatureCollection? features) =>
         features?.Get<IHttpRequestFeature>() is { } request && !HttpProtocol.IsHttp2(request.Protocol) ? null : features?.Get<ClientAccount>();

@@ -50,7 +50,7 @@ internal sealed partial class EtcdProtocol : IProtocol
         var monitor = new CallMonitor(Calls, options.WarningUnaryRequestDuration, () => Node.Status, clock, context.Log, Samples)
         {
             UserOf = client => Authorizer.FindUser(client),
-            ShedsWriteOf = client => GrpcCalls.ShedsWriteOf(client, Node.Gate),
+            Sheds = (client, isWrite) => GrpcCalls.Sheds(client, isWrite, Node.Gate),
         };
         Server = new GrpcServer(bindings, new GrpcServerSetup(maxMessageBytes, CallMonitor.BehindText, clock, monitor)
         {

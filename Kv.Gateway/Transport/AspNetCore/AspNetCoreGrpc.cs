@@ -2,11 +2,11 @@ using System.Collections.Frozen;
 using System.Diagnostics;
 using System.Globalization;
 using System.IO.Compression;
-using System.Runtime.CompilerServices;
 using Grpc.AspNetCore.Server;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 using Grpc.Net.Compression;
+using Kv.Actors.Model;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
@@ -27,10 +27,10 @@ namespace Kv.Gateway.AspNetCore;
 internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<ServiceBinderBase>> services, int maxReceiveBytes, ILoggerFactory logs)
     : IAsyncDisposable
 {
+    private const int MaxDiscardedBytes = 128 * 1024;
+
     private readonly Lazy<(ServiceProvider Services, FrozenDictionary<string, RequestDelegate> Methods)> _package = new(() =>
         Build(server, services, maxReceiveBytes, logs));
-
-    private readonly ConditionalWeakTable<ClientMemory, StrongBox<int>> _unreceivedCalls = [];
 
     /// <summary>Returns middleware that serves gRPC calls.</summary>
     /// <param name="next">Serves all other requests.</param>
@@ -76,8 +76,7 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
     {
         var path = http.Request.Path.Value ?? "";
         var memory = http.Features.GetRequiredFeature<ClientMemory>();
-        var unreceivedCalls = _unreceivedCalls.GetValue(memory, static _ => new StrongBox<int>());
-        var client = new HttpCallClient(http, http.Request.Headers) { UnreceivedCalls = unreceivedCalls.Value };
+        var client = new HttpCallClient(http, http.Request.Headers) { InputDelay = http.Features.Get<InputDelay>()?.Value ?? TimeSpan.Zero };
         if (server.Find(path) is not { } method)
         {
             Refuse(http, server.Refusal(path, client));
@@ -86,18 +85,18 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
 
         if (server.Refusal(method, client) is { } refusal)
         {
+            if (refusal.Equals(ErrorMap.Status(KvError.RequestTooManyRequests)))
+            {
+                await DiscardRequestAsync(http).ConfigureAwait(false);
+            }
+
             Refuse(http, refusal);
             return;
         }
 
         var trace = method.Observer.Begun(client);
         var started = Stopwatch.GetTimestamp();
-        using var times = new CallTimes(TimeLimitOf(client, started));
-        if (method.IsUnary)
-        {
-            times.BeginReceiving(unreceivedCalls);
-        }
-
+        var times = new CallTimes(TimeLimitOf(client, started));
         var sender = new MessageSender(http, memory);
         http.Features.Set(times);
         http.Features.Set(sender);
@@ -112,8 +111,29 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
         }
     }
 
+    /// <summary>Reads a small request to its end. Otherwise Kestrel would reset the stream, and keep it for five seconds instead of reusing it.</summary>
+    private static async ValueTask DiscardRequestAsync(HttpContext http)
+    {
+        var body = http.Request.BodyReader;
+        try
+        {
+            var isComplete = false;
+            for (var bytes = 0L; !isComplete && bytes <= MaxDiscardedBytes;)
+            {
+                var read = await body.ReadAsync().ConfigureAwait(false);
+                bytes += read.Buffer.Length;
+                isComplete = read.IsCompleted;
+                body.AdvanceTo(read.Buffer.End);
+            }
+        }
+        catch (Exception gone) when (gone is IOException or OperationCanceledException)
+        {
+            http.Abort();
+        }
+    }
+
     private static TimeLimit? TimeLimitOf(HttpCallClient client, long started) =>
-        GrpcTimeout.Find(client.Header(GrpcTimeout.Header)) is { } timeout ? new TimeLimit(started, timeout) : null;
+        GrpcTimeout.Find(client.Header(GrpcTimeout.Header)) is { } timeout ? new TimeLimit(started, timeout, client.InputDelay) : null;
 
     private static void Refuse(HttpContext http, Status refusal)
     {

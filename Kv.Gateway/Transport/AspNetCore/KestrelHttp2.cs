@@ -1,6 +1,9 @@
+using System.IO.Pipelines;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Gateway.Config;
+using Kv.Gateway.Http2;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
@@ -14,8 +17,11 @@ namespace Kv.Gateway.AspNetCore;
 /// </remarks>
 internal static class KestrelHttp2
 {
+    /// <summary>As in grpc-go, only the streams' windows limit a client. Otherwise headers would overtake their data, and each would hold a stream.</summary>
+    private const int ConnectionWindow = 1 << 30;
+
     /// <summary>The connection middleware, for connections that speak HTTP/2.</summary>
-    public static ConnectionDelegate Use(ConnectionDelegate kestrel) => connection =>
+    public static ConnectionDelegate Use(ConnectionDelegate kestrel) => async connection =>
     {
         if (connection.Features.Get<ITlsConnectionFeature>() is null)
         {
@@ -23,7 +29,18 @@ internal static class KestrelHttp2
         }
 
         connection.Features.Set<ITlsApplicationProtocolFeature>(Negotiated.Http2);
-        return kestrel(connection);
+        var transport = connection.Transport;
+        var delay = InputDelay.Of(connection.Features.Get<IConnectionSocketFeature>()?.Socket, TimeProvider.System);
+        connection.Features.Set(delay);
+        connection.Transport = new DuplexPipe(new PacedInput(transport.Input, delay), new PingingOutput(transport.Output, delay));
+        try
+        {
+            await kestrel(connection).ConfigureAwait(false);
+        }
+        finally
+        {
+            connection.Transport = transport;
+        }
     };
 
     /// <summary>Sets Kestrel's limits from the flags. Kestrel has no equivalent of <c>--grpc-keepalive-min-time</c>.</summary>
@@ -31,6 +48,7 @@ internal static class KestrelHttp2
     {
         var http2 = kestrel.Limits.Http2;
         http2.MaxStreamsPerConnection = (int)Math.Min(options.MaxConcurrentStreams, int.MaxValue);
+        http2.InitialConnectionWindowSize = ConnectionWindow;
         http2.KeepAlivePingDelay = OrNever(options.KeepAliveInterval);
         http2.KeepAlivePingTimeout = OrNever(options.KeepAliveTimeout);
         kestrel.AllowAlternateSchemes = true;                  // grpc-go takes the scheme from its settings, not from the connection
@@ -39,6 +57,8 @@ internal static class KestrelHttp2
         static TimeSpan OrNever(TimeSpan time) =>
             time == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : time < TimeSpan.FromSeconds(1) ? TimeSpan.FromSeconds(1) : time;
     }
+
+    private sealed record DuplexPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 
     private sealed class Negotiated : ITlsConnectionFeature, ITlsApplicationProtocolFeature
     {

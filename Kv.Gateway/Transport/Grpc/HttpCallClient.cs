@@ -11,7 +11,7 @@ internal class HttpCallClient(HttpContext http, IHeaderDictionary headers) : ICa
     public EndPoint? Remote => http.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, http.Connection.RemotePort) : null;
 
     /// <inheritdoc/>
-    public int UnreceivedCalls { get; init; }
+    public TimeSpan InputDelay { get; init; }
 
     /// <summary>The features of the client's connection.</summary>
     public IFeatureCollection Features => http.Features;

@@ -37,7 +37,7 @@ internal sealed partial class Http2Connection
 
         var payload = buffer.Slice(FrameHead.Bytes, head.Length);
         buffer = buffer.Slice(payload.End);
-        _turnBytes += FrameHead.Bytes + head.Length;
+        _frameBytes += FrameHead.Bytes + head.Length;
         switch (head.Type)
         {
             case FrameType.Data:
@@ -285,8 +285,11 @@ internal sealed partial class Http2Connection
     {
         Expect(head.Stream == 0, Http2Error.Protocol);
         Expect(head.Length == 8, Http2Error.FrameSize);
-        if ((head.Flags & FrameFlags.Ack) == 0
-            && _pings.IsTooMany(_clock.GetElapsedTime(_started), hasCalls: Output.Requests > 0, hasSent: Output.AnswerPing(payload)))
+        if ((head.Flags & FrameFlags.Ack) != 0)
+        {
+            Delay.Acknowledged(payload);
+        }
+        else if (_pings.IsTooMany(_clock.GetElapsedTime(_started), hasCalls: Output.Requests > 0, hasSent: Output.AnswerPing(payload)))
         {
             throw new Http2ConnectionException(Http2Error.EnhanceYourCalm, "too_many_pings");
         }

@@ -23,11 +23,8 @@ internal sealed partial class Http2Connection
     /// <summary>A client that is behind and has this many open requests gets no more, because each waiting request costs time and memory.</summary>
     private const int MaxRequestsBehind = 1000;
 
-    /// <summary>
-    /// The requests, or the bytes, after which the reader lets other work have its thread. A turn is long, because requests must wait in the server, which
-    /// knows their age, and not in the socket.
-    /// </summary>
-    private const int TurnRequests = 512, TurnBytes = 2 * 1024 * 1024;
+    /// <summary>The requests, or the bytes, after which the reader lets other work have its thread.</summary>
+    private const int TurnRequests = 64, TurnBytes = 2 * 1024 * 1024;
 
     /// <summary>Timeout for sending a connection's last frames.</summary>
     private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
@@ -50,7 +47,7 @@ internal sealed partial class Http2Connection
     private int _begun;                                        // number of requests so far
     private int _unreceivedCalls;
     private int _begunBeforeTurn;
-    private long _turnBytes;
+    private long _frameBytes, _bytesBeforeTurn, _bytesBeforeCheck;
     private volatile ConnectionState _state;
 
     /// <param name="connection">The connection; none of its input may have been consumed.</param>
@@ -61,6 +58,7 @@ internal sealed partial class Http2Connection
         _input = connection.Transport.Input;
         Memory = ClientMemory.Of(connection, limits.Memory, clock);
         Output = new Http2Output(connection.Transport.Output, Memory, limits, FailOutput);
+        Delay = InputDelay.Of(connection.Features.Get<IConnectionSocketFeature>()?.Socket, clock);
         _block = new HeaderBlockReader(Memory, application.KnownFields);
         _pings = new PingLimit(limits.PingMinTime);
         _keepAlive = new KeepAlive(limits.KeepAliveInterval, limits.KeepAliveTimeout, clock);
@@ -91,13 +89,16 @@ internal sealed partial class Http2Connection
     /// <summary>Accounts for the memory held for this client.</summary>
     public ClientMemory Memory { get; }
 
+    /// <summary>Measures the wait of the requests that are being read.</summary>
+    public InputDelay Delay { get; }
+
     /// <summary>The number of unary calls whose request has not arrived whole.</summary>
     public int UnreceivedCalls => Volatile.Read(ref _unreceivedCalls);
 
     /// <summary>Whether so much output is unsent that reading further requests must pause.</summary>
     private bool IsBackedUp => Output.ReadyBytes > MaxReadyBytes;
 
-    private bool IsTurnOver => _begun - _begunBeforeTurn >= TurnRequests || _turnBytes >= TurnBytes;
+    private bool IsTurnOver => _begun - _begunBeforeTurn >= TurnRequests || _frameBytes - _bytesBeforeTurn >= TurnBytes;
 
     /// <summary>Serves the connection until the client disconnects or violates the protocol, or until the server is stopping and no request is left.</summary>
     public async Task RunAsync()
@@ -173,7 +174,9 @@ internal sealed partial class Http2Connection
         var isPrefaceRead = false;
         while (_state != ConnectionState.Over)
         {
-            var read = await _input.ReadAsync().ConfigureAwait(false);
+            var reading = _input.ReadAsync();
+            MeasureDelay(hasBufferedInput: reading.IsCompleted);
+            var read = await reading.ConfigureAwait(false);
             var buffer = read.Buffer;
             _keepAlive.Heard();
             if (!isPrefaceRead && buffer.Length >= Preface.Length)
@@ -209,6 +212,26 @@ internal sealed partial class Http2Connection
         }
     }
 
+    private void MeasureDelay(bool hasBufferedInput)
+    {
+        Delay.Check(_frameBytes - _bytesBeforeCheck, hasBufferedInput);
+        _bytesBeforeCheck = _frameBytes;
+        if (Delay.IsPingDue)
+        {
+            SendDelayPing();
+        }
+    }
+
+    private void SendDelayPing()
+    {
+        var payload = new byte[InputDelay.PayloadBytes];
+        if (Delay.TryBeginPing(payload))
+        {
+            Output.Send(frames => frames.Write(FrameType.Ping, FrameFlags.None, 0, payload));
+            Output.Flush();
+        }
+    }
+
     /// <summary>The socket is read 4 KiB at a time. A write for each of those reads would be half the cost of a refusal, so refusals share one.</summary>
     private void FlushAfterRead(bool isLast)
     {
@@ -230,7 +253,8 @@ internal sealed partial class Http2Connection
         }
 
         _begunBeforeTurn = _begun;
-        _turnBytes = 0;
+        _bytesBeforeTurn = _frameBytes;
+        MeasureDelay(hasBufferedInput: true);
         return true;
     }
 

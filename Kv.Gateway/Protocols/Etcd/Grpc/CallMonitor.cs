@@ -29,8 +29,8 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
     /// <summary>Finds the user of a slow call.</summary>
     public Func<ICallClient, string?> UserOf { get; init; } = static _ => null;
 
-    /// <summary>Whether an overloaded member refuses a client's next write.</summary>
-    public Func<ICallClient, bool> ShedsWriteOf { get; init; } = static _ => false;
+    /// <summary>Whether an overloaded member refuses a client's next call. The second argument tells a write from a read.</summary>
+    public Func<ICallClient, bool, bool> Sheds { get; init; } = static (_, _) => false;
 
     private GrpcMetrics Metrics => metrics;
 
@@ -54,7 +54,8 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
         }
 
         // Here a refusal costs a fraction of what it does after the request is received and decoded. Most transactions write.
-        if (path is "/etcdserverpb.KV/Put" or "/etcdserverpb.KV/Txn" or "/etcdserverpb.KV/DeleteRange" && ShedsWriteOf(client))
+        var isWrite = path is "/etcdserverpb.KV/Put" or "/etcdserverpb.KV/Txn" or "/etcdserverpb.KV/DeleteRange";
+        if ((isWrite || path == "/etcdserverpb.KV/Range") && Sheds(client, isWrite))
         {
             return ErrorMap.Status(KvError.RequestTooManyRequests);
         }

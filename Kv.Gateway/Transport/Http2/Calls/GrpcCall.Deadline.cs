@@ -36,7 +36,7 @@ internal abstract partial class GrpcCall
         }
 
         _deadline = DateTime.UtcNow + timeout;
-        TimeLimit = new TimeLimit(_started, timeout);
+        TimeLimit = new TimeLimit(_started, timeout, Transport.InputDelay);
         if (timeout > TimeSpan.Zero)
         {
             _timer = _method.Clock.CreateTimer(static call => ((GrpcCall)call!).PassDeadline(), this, timeout + _grace, Timeout.InfiniteTimeSpan);

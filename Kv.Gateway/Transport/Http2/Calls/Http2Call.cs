@@ -34,6 +34,9 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     /// <inheritdoc/>
     public int UnreceivedCalls => Connection.UnreceivedCalls;
 
+    /// <inheritdoc/>
+    public TimeSpan InputDelay => Connection.Delay.Value;
+
     public void Begin(GrpcServer server, GrpcMethod method)
     {
         server.Begin(method, this, out var call);

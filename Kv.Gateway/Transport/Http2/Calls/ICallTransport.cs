@@ -13,6 +13,9 @@ internal interface ICallClient
     /// <summary>The unary calls on the client's connection whose request has not arrived whole; 0 if the server cannot tell.</summary>
     int UnreceivedCalls => 0;
 
+    /// <summary>The time for which a call that is just beginning has at least waited in its client and in the sockets.</summary>
+    TimeSpan InputDelay => TimeSpan.Zero;
+
     /// <summary>A header of the request; null when it is not there.</summary>
     /// <param name="name">In lower case.</param>
     string? Header(string name);
