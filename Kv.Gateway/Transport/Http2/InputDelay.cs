@@ -20,6 +20,9 @@ internal sealed class InputDelay(Func<int> socketBytes, TimeProvider clock)
 
     private const int MaxOpenPings = 1000;
 
+    /// <summary>A reader that is behind reads often. With a check at each read, thousands of slow clients would each pay a system call for a request.</summary>
+    private const int ReadsPerCheck = 10;
+
     /// <summary>The most bytes in the socket for one byte of frames, which is a small frame in a TLS record of its own.</summary>
     private const int SocketBytesPerByte = 4;
 
@@ -28,6 +31,7 @@ internal sealed class InputDelay(Func<int> socketBytes, TimeProvider clock)
     private long _oldest;
     private long _checked = clock.GetTimestamp();
     private long _knownBytes;                                  // so much input is left, without asking the socket again
+    private uint _reads;
     private bool _isBehind;
     private volatile bool _hasOpen, _isDue;
 
@@ -42,11 +46,16 @@ internal sealed class InputDelay(Func<int> socketBytes, TimeProvider clock)
     /// <param name="socket">Null if the connection has none.</param>
     public static InputDelay Of(Socket? socket, TimeProvider clock) => new(() => UnreadBytesOf(socket), clock);
 
-    /// <summary>Called by the reader before each read, and between its turns. One that keeps up pays a system call in each interval.</summary>
+    /// <summary>Called by the reader before each read, and between its turns. One that keeps up pays at most a system call in each interval.</summary>
     /// <param name="consumedBytes">Since the previous call.</param>
     /// <param name="hasBufferedInput">Whether input waits in the process.</param>
     public void Check(long consumedBytes, bool hasBufferedInput)
     {
+        if (!_isBehind && ++_reads % ReadsPerCheck != 0)
+        {
+            return;
+        }
+
         var now = clock.GetTimestamp();
         var isTime = clock.GetElapsedTime(_checked, now) >= Interval;
         if (!isTime && !_isBehind)

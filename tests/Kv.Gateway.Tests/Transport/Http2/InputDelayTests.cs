@@ -40,18 +40,20 @@ public sealed class InputDelayTests
         }
     }
 
-    [Fact]
-    public void A_reader_that_keeps_up_sends_no_ping_and_rarely_asks_the_socket()
+    [Theory]
+    [InlineData(1, 10)]
+    [InlineData(1000, 100)]
+    public void A_reader_that_keeps_up_sends_no_ping_and_rarely_asks_the_socket(int pauseMilliseconds, int systemCalls)
     {
         for (var request = 0; request < 1000; request++)
         {
-            _clock.Advance(InputDelay.Interval / 100);
+            _clock.Advance(TimeSpan.FromMilliseconds(pauseMilliseconds));
             Send(1);
             Read();
         }
 
         Assert.Equal(0, _pings);
-        Assert.Equal(10, _systemCalls);
+        Assert.Equal(systemCalls, _systemCalls);
     }
 
     [Fact]
