@@ -64,6 +64,7 @@ internal sealed class OverloadDetector
     public bool Sheds(Waiter waiter, MonotonicTime now) => _lost + _current.Lost > 0 && waiter.AgeAt(now) > MaxWaitOf(waiter.Time, now);
 
     /// <summary>Whether a loud client's request is refused for its age, or for the number ahead of it. A third of its time is left for errors.</summary>
+    /// <remarks>Only the queue is kept short. A wait in a socket costs nothing, and lets requests be received together.</remarks>
     public bool ShedsBehind(long waiting, in CallTime time, MonotonicTime now)
     {
         if (MaxWaitOf(time, now) is not { } maxWait)
@@ -73,7 +74,7 @@ internal sealed class OverloadDetector
 
         var longSeconds = maxWait.TotalSeconds * 2 / 3;
         var seconds = now < _shortUntil ? Math.Min(longSeconds, ShortWait.TotalSeconds) : longSeconds;
-        return time.Age.TotalSeconds > seconds || waiting > Math.Max(LeastWaiting, _answersPerSecond * seconds);
+        return time.Age.TotalSeconds > longSeconds || waiting > Math.Max(LeastWaiting, _answersPerSecond * seconds);
     }
 
     /// <summary>Notes a request behind so many others. Those whose bodies wait for flow control are a queue that only their headers show.</summary>

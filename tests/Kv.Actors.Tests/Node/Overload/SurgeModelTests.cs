@@ -129,6 +129,7 @@ public sealed class SurgeModelTests
         Assert.Equal(("l", Shortage.Cpu), (_member.Queue.Report!.Client, _member.Queue.Report.Shortage));
         _member.Run(100, () => Assert.False(_member.Queue.ShedsNextOf("l", unreceived: 0, fresh)));
         Assert.True(_member.Queue.ShedsNextOf("l", unreceived: 0, old));
+        Assert.False(_member.Queue.ShedsNextOf("l", unreceived: 0, fresh with { Age = TimeSpan.FromMilliseconds(0.15 * Deadline) }));
         Assert.False(_member.Queue.ShedsNextOf("q", unreceived: 0, old));
     }
 
