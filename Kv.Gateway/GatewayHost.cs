@@ -42,7 +42,11 @@ internal static class GatewayHost
         var dispatcher = new Http2Dispatcher(protocols.Etcd.Server, log) { Pipeline = pipeline };
         var connections = new ConnectionLimit(() => node().Memory, memory, log, TimeProvider.System);
         open ??= Task.CompletedTask;
-        listeners.ForEach(new ListenerBinder(kestrel, tls, memory, connections, Http2Server(options, memory, dispatcher, node, open)).Add);
+        var binder = new ListenerBinder(kestrel, tls, memory, connections, Http2Server(options, memory, dispatcher, node, open))
+        {
+            Http1ReadAheadBytes = options.UseAspNetCoreGrpc ? null : MemoryBudget.OfProcess.ClientQueueBytes,
+        };
+        listeners.ForEach(binder.Add);
         var sockets = CreateSocketFactory(options, node, open, log, libraries);
         return new GatewayServer(new KestrelServer(Options.Create(kestrel), sockets, libraries), pipeline, protocols, stopping);
     }
@@ -122,11 +126,14 @@ internal static class GatewayHost
 
     private static GuardedListenerFactory CreateSocketFactory(KvServerOptions options, Func<KvNode> node, Task open, ILogger log, ILoggerFactory libraries)
     {
+        // The socket of a reader that waits is not read, so its requests are later received together.
+        const int ReadAheadBytes = 256;
+
         // Inline scheduling avoids a thread switch: a request is served on the thread that received it, and sent on the thread that wrote it.
         var sockets = new SocketTransportOptions
         {
             UnsafePreferInlineScheduling = !options.UseAspNetCoreGrpc,
-            MaxReadBufferSize = MemoryBudget.OfProcess.ClientQueueBytes,
+            MaxReadBufferSize = options.UseAspNetCoreGrpc ? MemoryBudget.OfProcess.ClientQueueBytes : ReadAheadBytes,
             MaxWriteBufferSize = 8 * 1024,                     // unsent bytes are charged to a client only while its writer waits
             CreateBoundListenSocket = ListenSockets.Of(options).Bind,
         };

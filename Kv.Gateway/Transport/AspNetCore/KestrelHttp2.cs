@@ -1,7 +1,7 @@
-using System.IO.Pipelines;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Gateway.Config;
 using Kv.Gateway.Http2;
+using Kv.Gateway.Kestrel;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -57,8 +57,6 @@ internal static class KestrelHttp2
         static TimeSpan OrNever(TimeSpan time) =>
             time == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : time < TimeSpan.FromSeconds(1) ? TimeSpan.FromSeconds(1) : time;
     }
-
-    private sealed record DuplexPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 
     private sealed class Negotiated : ITlsConnectionFeature, ITlsApplicationProtocolFeature
     {

@@ -287,7 +287,7 @@ internal sealed partial class Http2Connection
         Expect(head.Length == 8, Http2Error.FrameSize);
         if ((head.Flags & FrameFlags.Ack) != 0)
         {
-            Delay.Acknowledged(payload);
+            _delay.Acknowledged(payload);
         }
         else if (_pings.IsTooMany(_clock.GetElapsedTime(_started), hasCalls: Output.Requests > 0, hasSent: Output.AnswerPing(payload)))
         {

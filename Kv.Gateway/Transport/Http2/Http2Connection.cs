@@ -23,9 +23,6 @@ internal sealed partial class Http2Connection
     /// <summary>A client that is behind and has this many open requests gets no more, because each waiting request costs time and memory.</summary>
     private const int MaxRequestsBehind = 1000;
 
-    /// <summary>The requests, or the bytes, after which the reader lets other work have its thread.</summary>
-    private const int TurnRequests = 64, TurnBytes = 2 * 1024 * 1024;
-
     /// <summary>Timeout for sending a connection's last frames.</summary>
     private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
 
@@ -46,8 +43,7 @@ internal sealed partial class Http2Connection
     private int _lastStream;
     private int _begun;                                        // number of requests so far
     private int _unreceivedCalls;
-    private int _begunBeforeTurn;
-    private long _frameBytes, _bytesBeforeTurn, _bytesBeforeCheck;
+    private long _frameBytes;
     private volatile ConnectionState _state;
 
     /// <param name="connection">The connection; none of its input may have been consumed.</param>
@@ -58,7 +54,7 @@ internal sealed partial class Http2Connection
         _input = connection.Transport.Input;
         Memory = ClientMemory.Of(connection, limits.Memory, clock);
         Output = new Http2Output(connection.Transport.Output, Memory, limits, FailOutput);
-        Delay = InputDelay.Of(connection.Features.Get<IConnectionSocketFeature>()?.Socket, clock);
+        _delay = InputDelay.Of(connection.Features.Get<IConnectionSocketFeature>()?.Socket, clock);
         _block = new HeaderBlockReader(Memory, application.KnownFields);
         _pings = new PingLimit(limits.PingMinTime);
         _keepAlive = new KeepAlive(limits.KeepAliveInterval, limits.KeepAliveTimeout, clock);
@@ -89,16 +85,11 @@ internal sealed partial class Http2Connection
     /// <summary>Accounts for the memory held for this client.</summary>
     public ClientMemory Memory { get; }
 
-    /// <summary>Measures the wait of the requests that are being read.</summary>
-    public InputDelay Delay { get; }
-
     /// <summary>The number of unary calls whose request has not arrived whole.</summary>
     public int UnreceivedCalls => Volatile.Read(ref _unreceivedCalls);
 
     /// <summary>Whether so much output is unsent that reading further requests must pause.</summary>
     private bool IsBackedUp => Output.ReadyBytes > MaxReadyBytes;
-
-    private bool IsTurnOver => _begun - _begunBeforeTurn >= TurnRequests || _frameBytes - _bytesBeforeTurn >= TurnBytes;
 
     /// <summary>Serves the connection until the client disconnects or violates the protocol, or until the server is stopping and no request is left.</summary>
     public async Task RunAsync()
@@ -175,9 +166,15 @@ internal sealed partial class Http2Connection
         while (_state != ConnectionState.Over)
         {
             var reading = _input.ReadAsync();
-            MeasureDelay(hasBufferedInput: reading.IsCompleted);
+            var hasBufferedInput = reading.IsCompleted;
+            MeasureDelay(hasBufferedInput);
             var read = await reading.ConfigureAwait(false);
             var buffer = read.Buffer;
+            if (!hasBufferedInput && WakeUp())
+            {
+                await WaitForTurnAsync(buffer.Length).ConfigureAwait(false);
+            }
+
             _keepAlive.Heard();
             if (!isPrefaceRead && buffer.Length >= Preface.Length)
             {
@@ -193,13 +190,15 @@ internal sealed partial class Http2Connection
                 }
 
                 Output.Flush();
-                if (!TryEndTurn())
+                if (IsTurnOver)
+                {
+                    MeasureDelay(hasBufferedInput: true);
+                    BeginTurn();
+                    await WaitForTurnAsync(buffer.Length).ConfigureAwait(false);
+                }
+                else
                 {
                     await PauseAsync().ConfigureAwait(false);
-                }
-                else if (ThreadPool.PendingWorkItemCount > 0)
-                {
-                    await Task.Yield();                        // the socket's loop keeps the thread for as long as the client keeps sending
                 }
             }
 
@@ -209,26 +208,6 @@ internal sealed partial class Http2Connection
             {
                 return;
             }
-        }
-    }
-
-    private void MeasureDelay(bool hasBufferedInput)
-    {
-        Delay.Check(_frameBytes - _bytesBeforeCheck, hasBufferedInput);
-        _bytesBeforeCheck = _frameBytes;
-        if (Delay.IsPingDue)
-        {
-            SendDelayPing();
-        }
-    }
-
-    private void SendDelayPing()
-    {
-        var payload = new byte[InputDelay.PayloadBytes];
-        if (Delay.TryBeginPing(payload))
-        {
-            Output.Send(frames => frames.Write(FrameType.Ping, FrameFlags.None, 0, payload));
-            Output.Flush();
         }
     }
 
@@ -243,19 +222,6 @@ internal sealed partial class Http2Connection
         {
             Output.Flush();
         }
-    }
-
-    private bool TryEndTurn()
-    {
-        if (!IsTurnOver)
-        {
-            return false;
-        }
-
-        _begunBeforeTurn = _begun;
-        _bytesBeforeTurn = _frameBytes;
-        MeasureDelay(hasBufferedInput: true);
-        return true;
     }
 
     /// <summary>Waits for a client that reads slowly, or for the end of some of its requests. Its further requests stay in the socket.</summary>
@@ -360,6 +326,12 @@ internal sealed partial class Http2Connection
         Output.Flush();
     }
 
+    private void SendEmptyPing()
+    {
+        Output.Send(static frames => frames.Write(FrameType.Ping, FrameFlags.None, 0, stackalloc byte[8]));
+        Output.Flush();
+    }
+
     /// <summary>Called about once a second. Disconnects a stalled client while memory is short, and sends the pings and answers that are due.</summary>
     private void CheckTimeouts()
     {
@@ -376,11 +348,15 @@ internal sealed partial class Http2Connection
             Output.Flush();
         }
 
+        if (Memory.IsBusy)
+        {
+            SendEmptyPing();                                   // the socket is not read, so only a write can show that the client has left
+        }
+
         switch (_keepAlive.Check())
         {
             case KeepAliveState.SendPing:
-                Output.Send(static frames => frames.Write(FrameType.Ping, FrameFlags.None, 0, stackalloc byte[8]));
-                Output.Flush();
+                SendEmptyPing();
                 break;
             case KeepAliveState.TimedOut:
                 _connection.Abort(new ConnectionAbortedException($"a ping was not answered for {_limits.KeepAliveTimeout.TotalSeconds:0} s"));

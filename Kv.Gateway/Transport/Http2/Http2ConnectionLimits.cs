@@ -1,3 +1,5 @@
+using Kv.Persistence.Threading;
+
 namespace Kv.Gateway.Http2;
 
 /// <summary>Limits of an HTTP/2 connection.</summary>
@@ -14,6 +16,12 @@ internal sealed record Http2ConnectionLimits(
 
     /// <summary>Whether other requests are queueing up, so that long responses should leave the processors to them.</summary>
     public Func<bool> IsServerBusy { get; init; } = static () => false;
+
+    /// <summary>Where the readers of busy connections wait for their turn.</summary>
+    public ReaderQueue BusyReaders { get; init; } = new(BackgroundExecutor.Threads);
+
+    /// <summary>The same for the connections that renew leases, so that renewals do not wait behind all other clients.</summary>
+    public ReaderQueue RenewingReaders { get; init; } = new(BackgroundExecutor.Threads);
 
     /// <summary>Receive windows of a stream and of the connection, in bytes.</summary>
     public const int StreamWindow = 512 * 1024, ConnectionWindow = 2 * 1024 * 1024;

@@ -43,6 +43,9 @@ internal sealed class InputDelay(Func<int> socketBytes, TimeProvider clock)
     /// <summary>Whether <see cref="TryBeginPing"/> should be called.</summary>
     public bool IsPingDue => _isDue;
 
+    /// <summary>The unread bytes in the socket. It costs a system call.</summary>
+    public int SocketBytes => socketBytes();
+
     /// <param name="socket">Null if the connection has none.</param>
     public static InputDelay Of(Socket? socket, TimeProvider clock) => new(() => UnreadBytesOf(socket), clock);
 

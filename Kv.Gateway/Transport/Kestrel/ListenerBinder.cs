@@ -15,6 +15,9 @@ namespace Kv.Gateway.Kestrel;
 internal sealed class ListenerBinder(
     KestrelServerOptions kestrel, ClientTls? tls, ResponseMemory memory, ConnectionLimit connections, Func<ConnectionDelegate, ConnectionDelegate> serveHttp2)
 {
+    /// <summary>How far HTTP/1.1 connections are read ahead; null if the sockets do that.</summary>
+    public long? Http1ReadAheadBytes { get; init; }
+
     /// <summary>Adds one socket for each address. Two URLs that differ only in their scheme share a socket.</summary>
     public void Add(Listener listener)
     {
@@ -73,5 +76,9 @@ internal sealed class ListenerBinder(
         }
 
         listen.Use(next => Http1Memory.Use(next, memory, clock));
+        if (Http1ReadAheadBytes is { } bytes)
+        {
+            listen.Use(next => Http1ReadAhead.Use(next, bytes));
+        }
     }
 }

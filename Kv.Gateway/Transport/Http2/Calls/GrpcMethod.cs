@@ -20,6 +20,8 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
 
     public bool IsUnary { get; } = method.Type == MethodType.Unary;
 
+    public bool RenewsLeases { get; } = method.FullName == "/etcdserverpb.Lease/LeaseKeepAlive";
+
     /// <summary>Records the method's calls.</summary>
     public ICallObserver Observer { get; } = setup.Monitor.Observe(method);
 

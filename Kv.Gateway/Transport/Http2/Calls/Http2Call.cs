@@ -35,10 +35,11 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     public int UnreceivedCalls => Connection.UnreceivedCalls;
 
     /// <inheritdoc/>
-    public TimeSpan InputDelay => Connection.Delay.Value;
+    public TimeSpan InputDelay => Connection.InputAge;
 
     public void Begin(GrpcServer server, GrpcMethod method)
     {
+        Connection.RenewsLeases |= method.RenewsLeases;
         server.Begin(method, this, out var call);
         Connection.CountCall(isRefused: call is null);
         if (call is not null && method.IsUnary)

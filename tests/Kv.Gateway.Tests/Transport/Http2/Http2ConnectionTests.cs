@@ -478,6 +478,22 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_client_whose_input_is_not_read_for_lack_of_memory_is_pinged_so_that_its_departure_shows()
+    {
+        await SendAsync(_preface);
+        await UntilAsync("settings ack");
+        _server.Memory.HoldRunning(600_000);
+
+        _heart.Beat(_clock, TimeSpan.FromSeconds(1));
+        _server.Memory.HoldRunning(-600_000);
+        _heart.Beat(_clock, TimeSpan.FromSeconds(1));
+        await SendAsync(Frame(Ping, 0, 0, new byte[8]));
+        _clock.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.Equal("ping, ping ack", await UntilAsync("ping ack"));
+    }
+
+    [Fact]
     public async Task An_actor_thread_that_answers_does_not_send_megabytes_itself()
     {
         _application.HoldsData = true;

@@ -105,6 +105,24 @@ public sealed class JsonGatewayTests(NodeHost node) : IClassFixture<NodeHost>
         Assert.True(toLazy < Values * Bytes / 2, $"{toLazy} bytes were made for a client that does not read");
     }
 
+    /// <summary>A pipelined request is not served while the watch runs. The member must still find the end of the connection behind it.</summary>
+    [Theory]
+    [InlineData(100)]
+    [InlineData(20_000)]
+    public async Task A_watch_ends_when_its_client_sends_more_bytes_and_leaves(int bytes)
+    {
+        using var leaving = await OpenAsync();
+        await WriteAsync(leaving, $"POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: {_watch.Length}\r\n\r\n{_watch}");
+        Assert.Equal("HTTP/1.1 200", await ReadAsync(leaving, 12));
+        await using var rest = new NetworkStream(leaving);
+
+        await leaving.SendAsync(new byte[bytes]);
+        leaving.Shutdown(SocketShutdown.Send);
+
+        var end = await Record.ExceptionAsync(() => rest.CopyToAsync(Stream.Null).WaitAsync(ServiceHost.Patience));
+        Assert.True(end is null or IOException, $"the connection stayed open: {end}");
+    }
+
     /// <summary>Clients such as OpenStack's parse each chunk as a document.</summary>
     [Fact]
     public async Task Each_message_is_one_chunk_however_long_it_is()
