@@ -19,7 +19,7 @@ public class BackgroundExecutor
     internal int Processors => HasThreads ? Environment.ProcessorCount : 1;
 
     /// <summary>Whether work items wait for a thread.</summary>
-    internal virtual bool HasBacklog => HasThreads && ThreadPool.PendingWorkItemCount > 0;
+    internal bool HasBacklog => HasThreads && ThreadPool.PendingWorkItemCount > 0;
 
     /// <summary>Creates the promise of an answer. Its continuations run on the pool, not in the turn of the actor that answers.</summary>
     public virtual TaskCompletionSource<T> Promise<T>() => new(TaskCreationOptions.RunContinuationsAsynchronously);

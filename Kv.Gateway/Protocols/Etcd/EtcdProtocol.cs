@@ -55,6 +55,7 @@ internal sealed partial class EtcdProtocol : IProtocol
         Server = new GrpcServer(bindings, new GrpcServerSetup(maxMessageBytes, CallMonitor.BehindText, clock, monitor)
         {
             BehindCode = () => CallMonitor.BehindCodeFor(Node.Memory.Limits),
+            UrgentMethods = CallMonitor.UrgentMethods,
         });
         _aspNetCore = new(() => new AspNetCoreGrpc(Server, bindings.Values, maxMessageBytes, context.Logs));
         _onStopping = stopping.UnsafeRegister(static etcd => ((EtcdProtocol)etcd!)._health.Value.Shutdown(), this);

@@ -16,8 +16,8 @@ internal sealed partial class Http2Connection
     private int _begunBeforeTurn;
     private long _bytesBeforeTurn, _bytesBeforeCheck;
 
-    /// <summary>Whether the client has opened a stream of lease renewals.</summary>
-    public bool RenewsLeases { get; set; }
+    /// <summary>Whether the client has called an urgent method.</summary>
+    public bool HasUrgentCalls { get; set; }
 
     /// <summary>For how long the request that is being read has waited, in the sockets and in the client.</summary>
     public TimeSpan InputAge => TimeSpan.FromTicks(Math.Max(_delay.Value.Ticks, _queued.AgeAt(_frameBytes).Ticks));
@@ -43,7 +43,7 @@ internal sealed partial class Http2Connection
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     private async ValueTask WaitForTurnAsync(long bufferedBytes)
     {
-        var turn = (RenewsLeases ? _limits.RenewingReaders : _limits.BusyReaders).WaitAsync();
+        var turn = (HasUrgentCalls ? _limits.UrgentReaders : _limits.BusyReaders).WaitAsync();
         if (turn.IsCompleted)
         {
             return;

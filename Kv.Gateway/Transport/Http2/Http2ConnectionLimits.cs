@@ -1,5 +1,3 @@
-using Kv.Persistence.Threading;
-
 namespace Kv.Gateway.Http2;
 
 /// <summary>Limits of an HTTP/2 connection.</summary>
@@ -18,10 +16,10 @@ internal sealed record Http2ConnectionLimits(
     public Func<bool> IsServerBusy { get; init; } = static () => false;
 
     /// <summary>Where the readers of busy connections wait for their turn.</summary>
-    public ReaderQueue BusyReaders { get; init; } = new(BackgroundExecutor.Threads);
+    public ReaderQueue BusyReaders { get; init; } = ReaderQueue.OnThreadPool();
 
-    /// <summary>The same for the connections that renew leases, so that renewals do not wait behind all other clients.</summary>
-    public ReaderQueue RenewingReaders { get; init; } = new(BackgroundExecutor.Threads);
+    /// <summary>The same for the connections that have called one of <see cref="Calls.GrpcServerSetup.UrgentMethods"/>.</summary>
+    public ReaderQueue UrgentReaders { get; init; } = ReaderQueue.OnThreadPool();
 
     /// <summary>Receive windows of a stream and of the connection, in bytes.</summary>
     public const int StreamWindow = 512 * 1024, ConnectionWindow = 2 * 1024 * 1024;

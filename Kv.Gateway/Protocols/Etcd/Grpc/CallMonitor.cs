@@ -23,6 +23,9 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
 
     private readonly LogRateLimiter _slowCallLines = new(clock);
 
+    /// <summary>The methods that other clients' load must not delay.</summary>
+    public static IReadOnlyCollection<string> UrgentMethods { get; } = ["/etcdserverpb.Lease/LeaseKeepAlive"];
+
     /// <summary>Returns the code of that error. etcd's clients repeat a read and reopen a stream only after UNAVAILABLE.</summary>
     public static StatusCode BehindCodeFor(ClientLimits limits) => limits.ResponseBytes is null ? StatusCode.Unavailable : StatusCode.ResourceExhausted;
 

@@ -20,7 +20,7 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
 
     public bool IsUnary { get; } = method.Type == MethodType.Unary;
 
-    public bool RenewsLeases { get; } = method.FullName == "/etcdserverpb.Lease/LeaseKeepAlive";
+    public bool IsUrgent { get; } = setup.UrgentMethods.Contains(method.FullName);
 
     /// <summary>Records the method's calls.</summary>
     public ICallObserver Observer { get; } = setup.Monitor.Observe(method);

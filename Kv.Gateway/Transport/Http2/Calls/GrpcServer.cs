@@ -13,6 +13,9 @@ internal sealed record GrpcServerSetup(int MaxReceiveBytes, string BehindText, T
 {
     /// <summary>Returns the code that goes with <see cref="BehindText"/>.</summary>
     public Func<StatusCode> BehindCode { get; init; } = static () => StatusCode.ResourceExhausted;
+
+    /// <summary>The paths of the methods whose connections must not wait behind all other busy connections.</summary>
+    public IReadOnlyCollection<string> UrgentMethods { get; init; } = [];
 }
 
 /// <summary>All served gRPC methods.</summary>

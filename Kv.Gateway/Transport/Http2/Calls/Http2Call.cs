@@ -39,7 +39,7 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
 
     public void Begin(GrpcServer server, GrpcMethod method)
     {
-        Connection.RenewsLeases |= method.RenewsLeases;
+        Connection.HasUrgentCalls |= method.IsUrgent;
         server.Begin(method, this, out var call);
         Connection.CountCall(isRefused: call is null);
         if (call is not null && method.IsUnary)

@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Tests.Services;
-using Kv.Persistence.Threading;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -30,8 +29,8 @@ public sealed class ReaderTurnTests : IHttp2Application, IAsyncDisposable
         var memory = new ResponseMemory(static () => long.MaxValue);
         _limits = new Http2ConnectionLimits(uint.MaxValue, TimeSpan.Zero, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, memory)
         {
-            BusyReaders = new ReaderQueue(_pool),
-            RenewingReaders = new ReaderQueue(_pool),
+            BusyReaders = _pool.CreateQueue(),
+            UrgentReaders = _pool.CreateQueue(),
         };
         var server = ServiceHost.ServerOf(static binder => Api.Lease.BindService(binder, new NoLeases()));
         _dispatcher = new Http2Dispatcher(server, NullLogger.Instance) { Pipeline = static _ => Task.CompletedTask };
@@ -154,7 +153,7 @@ public sealed class ReaderTurnTests : IHttp2Application, IAsyncDisposable
 
     private sealed record Duplex(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 
-    private sealed class BusyPool : BackgroundExecutor
+    private sealed class BusyPool
     {
         private readonly Queue<IThreadPoolWorkItem> _items = new();
 
@@ -162,11 +161,7 @@ public sealed class ReaderTurnTests : IHttp2Application, IAsyncDisposable
 
         public int Count => _items.Count;
 
-        public override bool HasThreads => false;
-
-        internal override bool HasBacklog => IsBusy;
-
-        public override void Queue(IThreadPoolWorkItem work) => _items.Enqueue(work);
+        public ReaderQueue CreateQueue() => new(processors: 1, () => IsBusy, _items.Enqueue);
 
         /// <summary>Runs them outside the test's synchronization context, in which a reader would not continue inline.</summary>
         public Task RunAsync(int items) => Task.Run(() =>

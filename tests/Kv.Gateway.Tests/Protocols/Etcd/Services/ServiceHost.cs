@@ -88,9 +88,9 @@ public sealed class ServiceHost : IAsyncDisposable
         var metrics = new GrpcMetrics(new NodeMetrics(new MetricsRegistry()), extensive: false, static () => []);
         var names = new ServiceNames();
         bind(names);
-        return new GrpcServer(names.Found.ToDictionary(static name => name, _ => bind), new GrpcServerSetup(
-            maxReceiveBytes, CallMonitor.BehindText, clock,
-            new CallMonitor(metrics, slowCall ?? TimeSpan.FromDays(1), () => status, clock, log ?? NullLogger.Instance)));
+        var monitor = new CallMonitor(metrics, slowCall ?? TimeSpan.FromDays(1), () => status, clock, log ?? NullLogger.Instance);
+        var setup = new GrpcServerSetup(maxReceiveBytes, CallMonitor.BehindText, clock, monitor) { UrgentMethods = CallMonitor.UrgentMethods };
+        return new GrpcServer(names.Found.ToDictionary(static name => name, _ => bind), setup);
     }
 
     /// <summary>Posts <paramref name="body"/> as it is; gives the HTTP code, grpc-status, grpc-message and the body.</summary>
