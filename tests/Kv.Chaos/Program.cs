@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Kv.Chaos;
+using Kv.Chaos.Pressure;
 using Kv.Chaos.Recipes;
 using Kv.Chaos.Servers;
 using KvServer = Kv.Testing.Processes.KvServer;
@@ -115,7 +116,8 @@ if (args is ["@@", ..])
     return await Xunit.Runner.InProc.SystemConsole.ConsoleRunner.Run(args);
 }
 
-return await new RootCommand("Tests real processes under faults.") { run, failover, recipes }.Parse(args).InvokeAsync();
+var pressure = PressureCommand.Create(gateway, seed, keep, defaultSeed: Random.Shared.Next(1_000_000));
+return await new RootCommand("Tests real processes under faults.") { run, failover, recipes, pressure }.Parse(args).InvokeAsync();
 
 static void Refuse(System.CommandLine.Parsing.OptionResult result, bool refused)
 {
