@@ -161,22 +161,21 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
     /// <summary>Puts a key that has been checked, and returns its previous version.</summary>
     private KeyVersion? Put(MvccStore.WriteTxn txn, PutRequest request)
     {
-        var value = request.Value;
-        var lease = new LeaseId(request.Lease);
-        ReadOnlyMemory<byte> bytes;
-        if (request.IgnoreValue || request.IgnoreLease)
+        if (!request.IgnoreValue && !request.IgnoreLease)
         {
-            var kept = txn.Get(request.Key.Span)
-                ?? throw new InvalidOperationException($"key of an ignore_ put went missing in revision {txn.WriteRevision}");
-            bytes = request.IgnoreValue ? kept.ReadValue() : value.Memory;
-            lease = request.IgnoreLease ? kept.Lease : lease;
-        }
-        else
-        {
-            bytes = value.Memory;
+            return Put(txn, KvMapper.Take(request.Key), request.Value.Memory, new LeaseId(request.Lease));
         }
 
-        return Put(txn, KvMapper.Take(request.Key), bytes, lease);
+        var kept = txn.Get(request.Key.Span) ?? throw new InvalidOperationException($"key of an ignore_ put went missing in revision {txn.WriteRevision}");
+        var lease = request.IgnoreLease ? kept.Lease : new LeaseId(request.Lease);
+        if (!request.IgnoreValue)
+        {
+            return Put(txn, kept.Key, request.Value.Memory, lease);
+        }
+
+        txn.PutAgain(kept, lease);
+        MoveLease(kept.Key, kept, lease);
+        return kept;
     }
 
     /// <summary>Puts a key on a lease that exists or on none, and returns its previous version.</summary>

@@ -280,12 +280,15 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     private void MoveToLog(KeyVersion[] changes, LoggedValues log)
     {
         var segments = new ValueSegments();
-        foreach (var missing in MoveAll(changes, log))
+        Dictionary<(object Holder, long Offset), ValuePlace> copies = [];      // versions that share a value go on sharing it
+        foreach (var missing in MoveAll(changes, log).Where(static missing => missing.ValueLength < ValueSegments.LargeValueBytes))
         {
-            if (missing.ValueLength < ValueSegments.LargeValueBytes)
+            if (!copies.TryGetValue(missing.Place, out var copy))
             {
-                missing.MoveValue(segments.Add(missing.ReadValue().Span));
+                copy = copies[missing.Place] = segments.Add(missing.ReadValue().Span);
             }
+
+            missing.MoveValue(copy);
         }
 
         _loggedTo = changes[^1].ModRevision - 1;               // its transaction may continue after the last change
@@ -327,7 +330,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <returns>These segments, the size of the values outside them, and the size of all values.</returns>
     private (HashSet<object> Stay, long Elsewhere, long Total) Choose(IReadOnlyList<KeyVersion> records)
     {
-        var used = new Dictionary<object, int>(ReferenceEqualityComparer.Instance);
+        var used = new Dictionary<object, long>(ReferenceEqualityComparer.Instance);
         var total = 0L;
         foreach (var record in records)
         {

@@ -54,7 +54,16 @@ public sealed partial class MvccStore
         {
             ArgumentNullException.ThrowIfNull(key);
             RequireOpen();
-            return _store.Put(key, value, new Revision(_begin + 1, _changes++), lease);
+            return _store.Put(key, _store._values.Add(value), new Revision(_begin + 1, _changes++), lease);
+        }
+
+        /// <summary>Puts a live key with the value that it has. Both versions share the value's bytes, because the request has paid for none.</summary>
+        internal void PutAgain(KeyVersion newest, LeaseId lease)
+        {
+            RequireOpen();
+            _ = newest.ReadValue();                            // a damaged value is repaired, or stops the member, before another version depends on it
+            var (holder, offset) = newest.Place;
+            _store.Put(newest.Key, new ValuePlace(holder, offset, newest.ValueLength, newest.Checksum), new Revision(_begin + 1, _changes++), lease);
         }
 
         /// <summary>Deletes every live key of a range in key order. O(log n) for each.</summary>

@@ -261,9 +261,8 @@ public sealed partial class MvccStore
         new(_tree.Root, _history.View, _current, _compact, _finishedCompact, Stats, _removals) { IsPartial = _isPartial, RemovalCount = _removalCount };
 
     /// <summary>Adds a put to tree and history. Returns the live version it replaces.</summary>
-    private KeyVersion? Put(byte[] key, ReadOnlyMemory<byte> value, Revision mod, LeaseId lease)
+    private KeyVersion? Put(byte[] key, in ValuePlace place, Revision mod, LeaseId lease)
     {
-        var place = _values.Add(value);
         var slot = _tree.Open(key);
         if (slot is null)
         {
