@@ -129,13 +129,8 @@ internal sealed partial class StateMachine
         _leaseOwner = request.Header?.Tenant ?? 0;
         var applied = Execute(request, index, isAwaited, encodesTxn);
         Store.CountLeases(_leases.Count);
-        if (!isOverQuota || applied.Error != KvError.None)
-        {
-            return applied;
-        }
-
-        _spaceExceeded = true;
-        return new ApplyResult(null, KvError.NoSpace);
+        _spaceExceeded |= isOverQuota && applied.Error == KvError.None;
+        return applied;
     }
 
     private ApplyResult Execute(InternalRaftRequest request, ulong index, bool isAwaited, bool encodesTxn)

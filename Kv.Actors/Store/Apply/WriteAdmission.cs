@@ -11,7 +11,7 @@ namespace Kv.Actors.Apply;
 /// </summary>
 /// <remarks>
 /// The member that receives a request makes all these checks before it proposes. On apply, the quota refuses nothing, because quotas and sizes differ between
-/// members. A member that is over its quota applies the write like all others, and responds that there is no space.
+/// members. A member that is over its quota applies the write like all others, and raises the alarm.
 /// </remarks>
 internal static class WriteAdmission
 {

@@ -151,18 +151,18 @@ public class StateMachineTests
     }
 
     [Fact]
-    public void Past_the_quota_puts_fail_with_no_space_and_the_alarm_is_requested_until_it_is_raised()
+    public void The_put_that_passes_the_quota_succeeds_and_requests_the_alarm_that_refuses_later_ones()
     {
         var machine = New(quota: 200_000);
         var big = new string('x', 10_000);
         var accepted = 0;
-        while (machine.Apply(Put($"k{accepted}", big)).Error == KvError.None)
+        while (!machine.TakeSpaceExceeded())
         {
+            Assert.Equal(KvError.None, machine.Apply(Put($"k{accepted}", big)).Error);
             accepted++;
             Assert.True(accepted < 100, "the quota was never exceeded");
         }
 
-        Assert.True(machine.TakeSpaceExceeded());
         Assert.False(machine.TakeSpaceExceeded());
         Assert.Equal(KvError.None, machine.Apply(Delete("k0")).Error);
         Assert.Equal(KvError.None, machine.Apply(Alarm(_activate, AlarmType.Nospace)).Error);
