@@ -9,6 +9,7 @@ internal sealed partial class RaftActor
     private readonly LeaderlessProposals _leaderless;
     private readonly Queue<MembershipProposal> _laterChanges = new();
     private readonly ForwardWindow _forwards;
+    private readonly HeldForwards _heldForwards;
     private bool _flushing;
 
     /// <summary>Re-proposes the proposals that an earlier term's leader has lost: see <see cref="Proposal.ProposedTerm"/>.</summary>
@@ -144,6 +145,15 @@ internal sealed partial class RaftActor
         if (_forwards.HasWaiting && !_flushing)
         {
             Forward();
+        }
+    }
+
+    /// <summary>Passes on the followers' proposals that have waited for the store. The core ignores those of an earlier term.</summary>
+    private void AppendHeldForwards()
+    {
+        while (!_heldForwards.IsEmpty && !_core.IsApplyBehind)
+        {
+            _core.Step(_heldForwards.Take());
         }
     }
 

@@ -44,6 +44,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             setup.Incarnations.Current, setup.Limits.MaxReadRounds, (waiters, answer) => ReadAnswerBatch.Queue(waiters, answer, setup.Shared.Executor));
         _leaderless = new LeaderlessProposals(setup.Limits.MaxWaitingForLeader);
         _forwards = new ForwardWindow(setup.Config.MaxInflightBytes, setup.Member.Waiting.Contains);
+        _heldForwards = new HeldForwards(2 * Math.Min(setup.Config.MaxBacklogBytes, int.MaxValue));
         _retention = new LogRetention(setup.Limits.CatchUpEntries, setup.Limits.CatchUpBytes, setup.Limits.SnapshotLogRetentionBytes);
         _schedule = new CheckpointScheduler(setup.Limits.Checkpoints);
         _firstElection = new FirstElection(setup.InitialElectionTickAdvance, setup.Config.ElectionTicks, setup.Limits.TickInterval);
@@ -218,6 +219,12 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             return;                                            // its sender repeats it after the handshake
         }
 
+        if (message is RaftMessage.Propose forwarded && _core.Role == Role.Leader && (_core.IsApplyBehind || !_heldForwards.IsEmpty))
+        {
+            _heldForwards.Add(forwarded);
+            return;
+        }
+
         _core.CommitCanWait = _setup.Member.Audience.IsEmpty && _setup.Member.Waiting.Count == 0 && _root?.Takeover.IsActive != true;
         _core.Step(message);
         LeaveOutContradictingMembers();
@@ -259,6 +266,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
 
         CampaignIfAlone();
         ForwardMore();
+        AppendHeldForwards();
         ProposeLaterChanges();
         CompactLog(_applied);
         SaveDueCheckpoint();

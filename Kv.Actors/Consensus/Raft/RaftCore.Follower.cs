@@ -15,7 +15,7 @@ public sealed partial class RaftCore
     internal ulong LongWriteMicroseconds { get; set; }
 
     /// <summary>Whether the log must stop growing until more is applied. Uncommitted entries alone do not stop it, or they would never be committed.</summary>
-    private bool IsApplyBehind => _log.BacklogBytes > _config.MaxBacklogBytes && _log.Applied < _log.Committed;
+    internal bool IsApplyBehind => _log.BacklogBytes > _config.MaxBacklogBytes && _log.Applied < _log.Committed;
 
     /// <summary>
     /// Asks the leader to report commits immediately from now on, because this node has a subscriber to changes. Has no effect if the leader already does.
