@@ -12,10 +12,13 @@ namespace Kv.Persistence.Incremental;
 /// <param name="segmentBytes">The target size of a segment.</param>
 internal sealed class SegmentPlanner(long segmentBytes)
 {
-    private const int SmallPart = 8, MaxSmallInRun = 8, FreedPart = 8;
+    private const int SmallPart = 8, MaxSmallInRun = 8, FreedPart = 8, LeastIndexBytes = 1 << 20;
 
     /// <summary>The size below which a segment is small, and space is not worth a checkpoint of its own.</summary>
     public long SmallBytes => Math.Max(1, segmentBytes / SmallPart);
+
+    /// <summary>The size of its index at which a segment ends early. An index is in memory twice while its segment is written.</summary>
+    public long IndexBytes => Math.Max(LeastIndexBytes, segmentBytes / 5);
 
     /// <summary>Returns the weight at which each segment ends, so that records of a total weight are split evenly.</summary>
     public long SplitWeight(long total)

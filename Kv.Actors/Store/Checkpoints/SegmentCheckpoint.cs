@@ -330,7 +330,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
             SegmentInfo segment;
             using (var writer = new SegmentWriter(store.Files.Create(), sync, _index))
             {
-                for (var weight = 0L; next < records.Count && weight < split; next++)
+                for (var weight = 0L; next < records.Count && weight < split && _index.WrittenCount < store.Planner.IndexBytes; next++)
                 {
                     weight += Add(writer, records[next]);
                 }
