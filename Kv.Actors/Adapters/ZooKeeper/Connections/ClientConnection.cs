@@ -68,7 +68,7 @@ internal sealed partial class ClientConnection : IWatcher
     public ConnectionStatistics Statistics { get; private set; } = new();
 
     /// <summary>Whether the transport must call <see cref="WaitForRoomAsync"/> before it passes on more frames.</summary>
-    public bool IsBacklogged => _requests.IsFull;
+    public bool IsBacklogged => _requests.IsFull || (_requests.IsLong && _socket.IsMemoryShort);
 
     /// <summary>Queues a frame without its length field. The first is the connect request. Call <see cref="Process"/> after the last available one.</summary>
     public void Receive(byte[] frame)
@@ -98,7 +98,7 @@ internal sealed partial class ClientConnection : IWatcher
     /// <summary>Completes when the queue has room or the connection is closed.</summary>
     public async Task WaitForRoomAsync()
     {
-        while (_requests.IsFull && !IsClosed)
+        while (IsBacklogged && !IsClosed)
         {
             await _room.WaitAsync().ConfigureAwait(false);
         }

@@ -36,7 +36,7 @@ internal readonly record struct ClientRequest(byte[] Frame, MonotonicTime Receiv
 internal sealed class RequestQueue
 {
     /// <summary>The sizes at which the transport stops reading, which pushes back on the client.</summary>
-    private const int MaxRequests = 1024, MaxBytes = 256 * 1024;
+    private const int MaxRequests = 1024, MaxBytes = 256 * 1024, LongBytes = 16 * 1024;
 
     private readonly Lock _gate = new();
     private readonly Queue<ClientRequest> _requests = new();
@@ -45,6 +45,9 @@ internal sealed class RequestQueue
     public int Count => _requests.Count;
 
     public bool IsFull => Count >= MaxRequests || Volatile.Read(ref _bytes) >= MaxBytes;
+
+    /// <summary>Whether it has enough for a time in which memory is short.</summary>
+    public bool IsLong => Volatile.Read(ref _bytes) >= LongBytes;
 
     public void Add(ClientRequest request)
     {
