@@ -37,7 +37,8 @@ public sealed class NodeStatus
 
     /// <summary>
     /// Whether the member may answer reads from its own state. False while it has yet to get the cluster's data, or its bootstrap or restore is not committed:
-    /// its state is then empty, or has revisions that are about to be replaced. Once true, it stays so.
+    /// its state is then empty, or has revisions that are about to be replaced. It is false again while a snapshot is loaded
+    /// that does not fit beside the old keys.
     /// </summary>
     public bool HasCurrentData
     {
@@ -53,7 +54,7 @@ public sealed class NodeStatus
                 _isDataCurrent = null;
             }
 
-            return true;
+            return !HasReleasedKeys;
         }
     }
 
@@ -131,6 +132,9 @@ public sealed class NodeStatus
 
     /// <summary>Whether the store has loaded the checkpoint and the snapshots that the member has started with. Until then its state may be empty.</summary>
     internal bool HasReplayed { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>Whether the store has freed its keys for a leader's snapshot.</summary>
+    internal bool HasReleasedKeys { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Makes <see cref="HasCurrentData"/> false until a condition holds.</summary>
     internal void WaitForData(Func<bool> isCurrent) => _isDataCurrent = isCurrent;

@@ -35,20 +35,6 @@ internal sealed partial class StoreActor
         capacity.CheckGrowth(stats, _machine.Members, needsReserve ? stats.Keys * KeyMemory.DeletionBytes : 0);
     }
 
-    /// <summary>Frees a large state before a snapshot in the log replaces it. Clients are not served until the log has been replayed.</summary>
-    private void MakeRoomForSnapshot()
-    {
-        if (_setup.Member.Status.HasReplayed || !_setup.Limits.Keys.IsWorthFreeing(_machine.Store.Stats.KeyMemoryBytes))
-        {
-            return;
-        }
-
-        _machine.DropKeys();
-        _machine = _machine.CreateEmpty();
-        _setup.Member.PublishedState.Publish(_machine.Root);
-        _watchHub.Replaced(_machine.Root);
-    }
-
     /// <summary>Stops a member that has restored a backup without its history, if the cluster has decided to keep that history.</summary>
     private void CheckRestoredHistory()
     {

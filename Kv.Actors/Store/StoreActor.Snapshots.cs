@@ -11,6 +11,10 @@ namespace Kv.Actors.Replication;
 /// <summary>Starts from a checkpoint's state, and replaces the state with a leader's snapshot.</summary>
 internal sealed partial class StoreActor
 {
+    private const int WorthAwaitingBytes = 4 << 20, MaxFreeingChecks = 160;
+
+    private static readonly TimeSpan _freeingInterval = TimeSpan.FromMilliseconds(250);
+
     private void Restore(StoreCommand.Restore restore)
     {
         _machine = restore.Checkpoint.Load(_machine, _setup.Shared.Executor);
@@ -32,11 +36,8 @@ internal sealed partial class StoreActor
     private void Installing()
     {
         Receive<Installed>(FinishInstall);
-        Receive<InstallFailed>(static failed =>
-        {
-            var explainsItself = failed.Cause is NewerDataException or KeysDoNotFitException;
-            throw explainsItself ? failed.Cause : new IOException($"A leader's snapshot cannot be loaded: {failed.Cause.Message}", failed.Cause);
-        });
+        Receive<InstallFailed>(RetryInstall);
+        Receive<Freeing>(LoadWhenFreed);
         Receive<StoreCommand>(_ => Stash.Stash());
         ReceiveHashes();
         ReceiveMemoryChecks();
@@ -46,8 +47,53 @@ internal sealed partial class StoreActor
     private void Install(StoreCommand.Install install)
     {
         _setup.Member.Checkpoints.DropPreload();
-        MakeRoomForSnapshot();
         Become(Installing);
+        Load(install);
+    }
+
+    /// <summary>Loads a snapshot again without the old keys, if those may have been in its way.</summary>
+    private void RetryInstall(InstallFailed failed)
+    {
+        if (failed.Cause is not KeysDoNotFitException || !_setup.Limits.Keys.IsWorthFreeing(_machine.Root.Kv.Stats.KeyMemoryBytes))
+        {
+            var explainsItself = failed.Cause is NewerDataException or KeysDoNotFitException;
+            throw explainsItself ? failed.Cause : new IOException($"A leader's snapshot cannot be loaded: {failed.Cause.Message}", failed.Cause);
+        }
+
+        var isLarge = _machine.Root.Kv.Stats.KeyMemoryBytes > WorthAwaitingBytes;
+        var oldKeys = new WeakReference(_machine.Root.Kv.Removals);        // all roots of a store share it
+        ReleaseKeys();
+        LoadWhenFreed(new Freeing(failed.Install, oldKeys, ChecksLeft: isLarge ? MaxFreeingChecks : 0));
+    }
+
+    /// <summary>Waits for the reads in progress and for a checkpoint, which keep the old keys.</summary>
+    private void LoadWhenFreed(Freeing freeing)
+    {
+        if (freeing.ChecksLeft == 0 || !freeing.OldKeys.IsAlive)
+        {
+            Load(freeing.Install);
+            return;
+        }
+
+        FullCollection.Begin();
+        Timers.StartSingleTimer(nameof(Freeing), freeing with { ChecksLeft = freeing.ChecksLeft - 1 }, _freeingInterval);
+    }
+
+    /// <summary>Frees the keys for a snapshot that does not fit beside them. Until it is loaded, reads fail. Streams and sessions disconnect.</summary>
+    private void ReleaseKeys()
+    {
+        _log.Info("the leader's snapshot does not fit into memory beside the old keys; refusing reads until it is loaded");
+        var root = _machine.Root with { Kv = _machine.Root.Kv.Release() };
+        _machine.DropKeys();
+        _setup.Member.Status.HasReleasedKeys = true;
+        CheckRetainedMemory(default);
+        _setup.Member.PublishedState.Publish(root);
+        _watchHub.Released(root);
+        _setup.Member.ModuleListeners.Current.ForEach(listener => listener.Replaced(root));
+    }
+
+    private void Load(StoreCommand.Install install)
+    {
         var (snapshots, machine, executor) = (_setup.Member.Snapshots, _machine, _setup.Shared.Executor);
         executor.Run(
             "snapshot load",
@@ -72,7 +118,7 @@ internal sealed partial class StoreActor
                 fresh.Restore(source, install.Meta, executor, values);
                 return new Installed(fresh);
             },
-            CancellationToken.None).PipeTo(Self, failure: static cause => new InstallFailed(cause));
+            CancellationToken.None).PipeTo(Self, failure: cause => new InstallFailed(install, cause));
     }
 
     private void FinishInstall(Installed installed)
@@ -84,6 +130,7 @@ internal sealed partial class StoreActor
         _lessor.Installed();
         CheckRetainedMemory(default);                          // the new state shares nothing with the old one
         _setup.Member.PublishedState.Publish(root);
+        _setup.Member.Status.HasReleasedKeys = false;
         _setup.Member.Status.PublishApplied(root.AppliedIndex);
         _alarmMetrics.Show(root.Alarms);
         _watchHub.Replaced(root);
@@ -106,6 +153,11 @@ internal sealed partial class StoreActor
     /// </summary>
     private void AnswerHeld()
     {
+        if (!_setup.Member.Status.HasReplayed)
+        {
+            return;                                            // a snapshot from this member's own log says nothing about the cluster's present
+        }
+
         foreach (var proposal in _setup.Member.Waiting.TakeWhere(_machine.IsRedundant))
         {
             proposal.Answer(new EmptyResponse(), KvError.None);
@@ -117,5 +169,7 @@ internal sealed partial class StoreActor
 
     private sealed record Installed(StateMachine Machine);
 
-    private sealed record InstallFailed(Exception Cause);
+    private sealed record Freeing(StoreCommand.Install Install, WeakReference OldKeys, int ChecksLeft);
+
+    private sealed record InstallFailed(StoreCommand.Install Install, Exception Cause);
 }

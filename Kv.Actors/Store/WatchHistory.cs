@@ -8,8 +8,6 @@ namespace Kv.Actors.Replication;
 /// <summary>Adapts a store's root to the history that watches read. It keeps the whole root in memory, so it must not be kept for long.</summary>
 public sealed class WatchHistory(MvccRoot root, AuthState? auth = null) : IWatchHistory
 {
-    private readonly History _history = root.History;
-
     /// <inheritdoc/>
     public long CurrentRevision => root.CurrentRevision;
 
@@ -20,18 +18,18 @@ public sealed class WatchHistory(MvccRoot root, AuthState? auth = null) : IWatch
     public AuthState Auth => auth ?? AuthState.Empty;
 
     /// <inheritdoc/>
-    public int Count => _history.Count;
+    public int Count => root.History.Count;
 
     /// <inheritdoc/>
-    public KeyVersion this[int index] => _history[index];
+    public KeyVersion this[int index] => root.History[index];
 
     /// <inheritdoc/>
-    public int IndexOf(long main) => _history.IndexOf(main);
+    public int IndexOf(long main) => root.History.IndexOf(main);
 
     /// <inheritdoc/>
     public KeyVersion? Previous(KeyVersion change) => root.Previous(change);
 
-    long IWatchHistory.RevisionAt(int index) => _history.RevisionAt(index).Main;
+    long IWatchHistory.RevisionAt(int index) => root.History.RevisionAt(index).Main;
 
-    byte[] IWatchHistory.KeyAt(int index) => _history.KeyAt(index);
+    byte[] IWatchHistory.KeyAt(int index) => root.History.KeyAt(index);
 }

@@ -65,6 +65,13 @@ internal sealed class WatchHubFeed(Action<WatchHubCommand> tell)
         tell(new WatchHubCommand.Replaced(new WatchHistory(root.Kv, root.Auth)));
     }
 
+    /// <summary>The state was freed for a snapshot. Streams end, because they keep parts of it.</summary>
+    public void Released(StoreRoot root)
+    {
+        Close();
+        tell(new WatchHubCommand.Replaced(new WatchHistory(root.Kv, root.Auth)) { StaysClosed = true });
+    }
+
     private void Close()
     {
         (_hub, _root) = (HubState.Closed, null);

@@ -93,7 +93,7 @@ internal sealed class TenantHistory
     {
         var root = Root;
         var mayBeFull = _quotas.HeldByOthers.Count > 0 || root.Tenants.All.Any(root.TenantSpace.IsFull);
-        return mayBeFull ? await ScanAsync(FindFull).ConfigureAwait(false) : [];
+        return mayBeFull && !root.Kv.IsReleased ? await ScanAsync(FindFull).ConfigureAwait(false) : [];
     }
 
     private HistoryClaim? FindEarlyCompaction(StoreRoot root)

@@ -19,7 +19,11 @@ public abstract record WatchHubCommand
 
     /// <summary>From the store: its state was replaced by a leader's snapshot, and the changes in between are unknown.</summary>
     /// <param name="Root">The root after.</param>
-    public sealed record Replaced(IWatchHistory Root) : WatchHubCommand;
+    public sealed record Replaced(IWatchHistory Root) : WatchHubCommand
+    {
+        /// <summary>Whether the root cannot be read, and only makes a closed hub drop the previous one.</summary>
+        internal bool StaysClosed { get; init; }
+    }
 
     /// <summary>
     /// From the store: its state is not to be read for a while. Ends all streams, and those that are opened before <see cref="Replaced"/> comes.

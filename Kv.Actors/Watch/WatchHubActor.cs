@@ -69,7 +69,7 @@ internal sealed class WatchHubActor : HandlerActor
         Receive<WatchHubCommand.AskProgress>(ask => _hub.AskProgress(Sender, ask));
         Receive<WatchHubCommand.Replaced>(replaced => Counted(() =>
         {
-            _isClosed = false;
+            _isClosed = replaced.StaysClosed;
             TellAccess(replaced.Root);
             _hub.Replaced(replaced.Root);
         }));

@@ -39,9 +39,9 @@ internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bo
 
     /// <summary>Returns the state of the keys.</summary>
     /// <exception cref="RpcException">A takeover is still copying the keys.</exception>
-    public Actors.Mvcc.MvccRoot Keys() => Root.Kv.IsPartial ? throw UiResponse.Exception(KvError.TakeoverCopying) : Root.Kv;
+    public Actors.Mvcc.MvccRoot Keys() => Root.Kv.IsPartial ? throw UiResponse.Exception(Root.Kv.PartialError) : Root.Kv;
 
     /// <summary>Returns the state with the user's permissions, as the rules of Consul's adapter take it.</summary>
     /// <exception cref="RpcException">A takeover is still copying the keys.</exception>
-    public StoreView View() => Root.Kv.IsPartial ? throw UiResponse.Exception(KvError.TakeoverCopying) : new StoreView(Root, Access) { User = Name ?? "" };
+    public StoreView View() => Root.Kv.IsPartial ? throw UiResponse.Exception(Root.Kv.PartialError) : new StoreView(Root, Access) { User = Name ?? "" };
 }

@@ -59,6 +59,11 @@ internal sealed class ChangeFeed(StoreClient store, IReadOnlyList<KeyRange> rang
         while (!store.Stopping.IsCancellationRequested)
         {
             await WatchAsync().ConfigureAwait(false);
+            if (store.LocalState.Kv.IsReleased)
+            {
+                NotifyListeners();                             // waiting requests must let go of the old state
+            }
+
             await store.PauseAsync(_reopenDelay).ConfigureAwait(false);
         }
 
@@ -108,13 +113,23 @@ internal sealed class ChangeFeed(StoreClient store, IReadOnlyList<KeyRange> rang
     private void NotifyAll()
     {
         TaskCompletionSource watching;
-        Listener[] listeners;
         lock (_gate)
         {
-            (watching, listeners) = (_watching ??= store.Promise(), [.. _listeners]);
+            watching = _watching ??= store.Promise();
         }
 
         watching.TrySetResult();
+        NotifyListeners();
+    }
+
+    private void NotifyListeners()
+    {
+        Listener[] listeners;
+        lock (_gate)
+        {
+            listeners = [.. _listeners];
+        }
+
         var root = store.LocalState;
         foreach (var listener in listeners)
         {

@@ -55,12 +55,12 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     /// <summary>The newest state that this member has applied. It may be stale.</summary>
     public StoreRoot LocalState => Node.PublishedState.Current;
 
-    /// <summary>Authenticates a caller in a state. A state that a takeover has only partly copied is refused.</summary>
+    /// <summary>Authenticates a caller in a state. A partial state is refused.</summary>
     public static async ValueTask<AdapterResult<StoreView>> AuthorizeAsync(IStoreCaller caller, StoreRoot root)
     {
         if (root.Kv.IsPartial)
         {
-            return KvError.TakeoverCopying;
+            return root.Kv.PartialError;
         }
 
         var access = await caller.FindAccessAsync(root).ConfigureAwait(false);

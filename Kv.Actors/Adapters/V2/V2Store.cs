@@ -76,7 +76,7 @@ internal sealed class V2Store(StoreClient store)
             return new V2Error(V2ErrorCode.NoUser, "the v2 API knows no users");
         }
 
-        return root.Kv.IsPartial ? KvError.TakeoverCopying : new V2Tree(root.Kv);
+        return root.Kv.IsPartial ? root.Kv.PartialError : new V2Tree(root.Kv);
     }
 
     /// <summary>Makes one attempt. Returns null if the change must be planned again.</summary>

@@ -2,6 +2,7 @@ using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Actors.Adapters.ZooKeeper.Maintenance;
 using Kv.Actors.Adapters.ZooKeeper.Watches;
+using Kv.Actors.Mvcc;
 using Kv.Actors.Settings;
 using Kv.Actors.ZooKeeperTree;
 
@@ -32,8 +33,8 @@ internal sealed class ZooKeeperAdapter
 
     public ConnectionServices Services { get; }
 
-    /// <summary>The newest state, for reports. Clients read <see cref="Dispatcher.Tree"/>.</summary>
-    public TreeView Tree => new(Services.Store.LocalState);
+    /// <summary>The newest state, for reports; empty while its keys are released. Clients read <see cref="Dispatcher.Tree"/>.</summary>
+    public TreeView Tree => new(Services.Store.LocalState is var state && state.Kv.IsReleased ? state with { Kv = new MvccStore().Root } : state);
 
     /// <summary>Creates a connection. The caller runs it, passes on its frames, and closes it when the store client stops.</summary>
     public ClientConnection Accept(IClientSocket socket) => new(Services, socket);

@@ -13,8 +13,10 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
 {
     private static readonly KeyRange _keys = KeyRange.Prefix(ClusterNode.Prefix);
 
+    private ClusterView _last = ClusterView.Of(0, []);
+
     /// <inheritdoc/>
-    public ClusterView Current => ViewOf(services.PublishedState.Current.Kv);
+    public ClusterView Current => services.PublishedState.Current.Kv is { IsReleased: false } keys ? _last = ViewOf(keys) : _last;
 
     /// <inheritdoc/>
     public async Task<ClusterView> ReadAsync() => ViewOf(Unwrap(await services.Read(CancellationToken.None).ConfigureAwait(false)).Kv);

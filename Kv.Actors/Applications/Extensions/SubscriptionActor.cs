@@ -38,6 +38,12 @@ internal sealed class SubscriptionActor : HandlerActor
     private void SendNext()
     {
         var root = _published.Current;
+        if (root.Kv.IsReleased)
+        {
+            _published.WaitForAsync(root.AppliedIndex + 1).AsTask().PipeTo(Self);
+            return;
+        }
+
         (var found, _next) = ChangeReader.Read(root.Kv, _range, _next);
         if (found is not null)
         {

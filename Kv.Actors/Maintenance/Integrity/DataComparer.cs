@@ -16,14 +16,16 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
     private readonly KeyWalk _walk = new(keysPerSlice);
     private int _undecided;
 
+    private StoreRoot Root => member.PublishedState.Current;
+
     /// <summary>Compares the next slice.</summary>
     /// <returns>The diverged members; null if there are none, or if all of them already have an alarm.</returns>
     public async Task<DataDifference?> CompareNextAsync()
     {
-        var (root, self) = (member.PublishedState.Current, member.Status.Self);
-        var others = root.Members.All.Where(other => other.Id != self && !root.Alarms.Contains(other.Id, AlarmType.Corrupt)).ToList();
+        var (members, alarms, self) = (Root.Members, Root.Alarms, member.Status.Self);        // a root would keep its keys while a peer does not answer
+        var others = members.All.Where(other => other.Id != self && !alarms.Contains(other.Id, AlarmType.Corrupt)).ToList();
         var asked = others.Where(other => member.Connected.ConnectedSince(other.Id) is not null).ToList();
-        if (asked.Count == 0 || await shared.Executor.Run("slice", () => _walk.Take(root), CancellationToken.None).ConfigureAwait(false) is not { } slice)
+        if (asked.Count == 0 || await shared.Executor.Run("slice", TakeSlice, CancellationToken.None).ConfigureAwait(false) is not { } slice)
         {
             return null;
         }
@@ -33,13 +35,13 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
         compared.AddRange(
             asked.Zip(answers).Where(static other => other.Second is not null)
                 .Select(static other => (other.First.Id, other.Second!.Value, !other.First.IsLearner)));
-        var outvoted = CorruptionChecker.FindOutvoted(compared, root.Members.All.Count(static each => !each.IsLearner));
+        var outvoted = CorruptionChecker.FindOutvoted(compared, members.All.Count(static each => !each.IsLearner));
         if (outvoted is null)
         {
             return null;                                       // too few members have answered; the next call repeats this slice
         }
 
-        var isKnown = outvoted.All(each => root.Alarms.Contains(each, AlarmType.Corrupt));
+        var isKnown = outvoted.All(each => alarms.Contains(each, AlarmType.Corrupt));
         if (isKnown)
         {
             _undecided = 0;
@@ -59,6 +61,8 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
         var other = compared.Find(each => each.Hash != slice.Hash).Member;
         return await NarrowAsync(slice, other).ConfigureAwait(false) is var (where, hash) ? new DataDifference(outvoted, where, self, other, hash) : null;
     }
+
+    private KeySlice? TakeSlice() => Root is { Kv.IsReleased: false } root ? _walk.Take(root) : null;
 
     /// <summary>Bisects a slice that differs until one key is left, or the other member can no longer compute the hash.</summary>
     /// <returns>The first keys that differ, and the other member's hash of them; null if they do not differ after all.</returns>

@@ -6,12 +6,12 @@ namespace Kv.Actors.Mvcc;
 /// <summary>The key-value store as of one batch. Immutable: any thread may read and keep it, without a lock.</summary>
 public sealed class MvccRoot : IKvReader
 {
-    private readonly KeyNode _tree;
+    private readonly KeyNode? _keys;
 
-    internal MvccRoot(KeyNode tree, History history, long current, long compact, long finishedCompact, MvccStats stats, RemovalLog removals)
+    internal MvccRoot(KeyNode? tree, History history, long current, long compact, long finishedCompact, MvccStats stats, RemovalLog removals)
     {
         Removals = removals;
-        _tree = tree;
+        _keys = tree;
         History = history;
         CurrentRevision = current;
         CompactRevision = compact;
@@ -35,7 +35,7 @@ public sealed class MvccRoot : IKvReader
     public MvccStats Stats { get; }
 
     /// <summary>The changes in revision order, from the compact revision on.</summary>
-    public History History { get; }
+    public History History => IsReleased ? throw Unreadable() : field;
 
     /// <summary>The records that compactions have removed from the store. Roots share the log until the store's content is replaced.</summary>
     internal RemovalLog Removals { get; }
@@ -43,31 +43,39 @@ public sealed class MvccRoot : IKvReader
     /// <summary>The end position of <see cref="Removals"/> as of this root.</summary>
     internal long RemovalCount { get; init; }
 
+    /// <summary>Whether this stands in for a state that was freed for a leader's snapshot. It is partial, and has only its revisions and sizes.</summary>
+    internal bool IsReleased => _keys is null;
+
+    /// <summary>The error for a client that reads a partial state.</summary>
+    internal KvError PartialError => IsReleased ? KvError.NoLeader : KvError.TakeoverCopying;
+
+    private KeyNode Tree => _keys ?? throw Unreadable();
+
     /// <inheritdoc/>
     public KeyVersion? Get(ReadOnlySpan<byte> key) =>
-        KeyTree.Find(_tree, key) is { } slot && KeySlot.Newest(slot) is { IsTombstone: false } newest ? newest : null;
+        KeyTree.Find(Tree, key) is { } slot && KeySlot.Newest(slot) is { IsTombstone: false } newest ? newest : null;
 
     /// <inheritdoc/>
     public Outcome<RangeResult> Range(in RangeQuery query) =>
-        IsPartial ? KvError.TakeoverCopying : RangeReader.Read(_tree, CurrentRevision, CompactRevision, query, History);
+        IsPartial ? KvError.TakeoverCopying : RangeReader.Read(Tree, CurrentRevision, CompactRevision, query, History);
 
     /// <inheritdoc/>
-    public KeyVersion? Find(KeyRange range, Func<KeyVersion, bool> test) => RangeReader.Find(_tree, range, test);
+    public KeyVersion? Find(KeyRange range, Func<KeyVersion, bool> test) => RangeReader.Find(Tree, range, test);
 
     /// <inheritdoc/>
-    public long CountReads(in RangeQuery query) => RangeReader.CountReads(_tree, CurrentRevision, CompactRevision, query);
+    public long CountReads(in RangeQuery query) => RangeReader.CountReads(Tree, CurrentRevision, CompactRevision, query);
 
     /// <summary>Counts the live keys of a range. O(log n).</summary>
-    public long Count(KeyRange range) => RangeReader.CountLive(_tree, range);
+    public long Count(KeyRange range) => RangeReader.CountLive(Tree, range);
 
     /// <summary>Sums the sizes of the records in a range that a compaction to a revision would keep. O(records).</summary>
-    internal long BytesAfterCompaction(KeyRange range, long revision) => MvccStore.BytesIn(_tree, History, range, revision);
+    internal long BytesAfterCompaction(KeyRange range, long revision) => MvccStore.BytesIn(Tree, History, range, revision);
 
     /// <summary>Sums all sizes of the keys in a range as a compaction to a revision would leave them. O(records).</summary>
     internal MvccStats StatsAfterCompaction(KeyRange range, long revision)
     {
         var stats = default(MvccStats);
-        var cursor = new KeyCursor(_tree, range);
+        var cursor = new KeyCursor(Tree, range);
         while (cursor.MoveNext())
         {
             var removed = MvccStore.Superseded(cursor.Slot, revision, History);
@@ -80,7 +88,7 @@ public sealed class MvccRoot : IKvReader
     /// <summary>Returns the sizes that a key's next version would add, after a compaction to a revision; 0 for none.</summary>
     internal MvccStats GrowthBy(KeyVersion next, long compactedTo)
     {
-        var slot = KeyTree.Find(_tree, next.Key);
+        var slot = KeyTree.Find(Tree, next.Key);
         var removed = slot is null ? 0 : MvccStore.Superseded(slot, compactedTo, History);
         return StoreCharges.OfWrite(slot, removed, History, next);
     }
@@ -89,7 +97,7 @@ public sealed class MvccRoot : IKvReader
     /// <param name="before">Only versions of earlier main revisions.</param>
     public IEnumerable<KeyVersion> Versions(byte[] key, long before = long.MaxValue)
     {
-        if (KeyTree.Find(_tree, key) is not { } slot)
+        if (KeyTree.Find(Tree, key) is not { } slot)
         {
             yield break;
         }
@@ -127,20 +135,26 @@ public sealed class MvccRoot : IKvReader
         return version.ModRevision <= CompactRevision ? CompactRevision : next;
     }
 
+    /// <summary>See <see cref="IsReleased"/>.</summary>
+    internal MvccRoot Release() => new(tree: null, history: default, CurrentRevision, CompactRevision, FinishedCompactRevision, Stats, new RemovalLog())
+    {
+        IsPartial = true,
+    };
+
     /// <summary>Returns this state as it is right after a compaction is recorded, before any record is removed.</summary>
     internal MvccRoot CompactedTo(long revision) =>
-        new(_tree, History, CurrentRevision, Math.Max(revision, CompactRevision), FinishedCompactRevision, Stats, Removals) { IsPartial = IsPartial };
+        new(Tree, History, CurrentRevision, Math.Max(revision, CompactRevision), FinishedCompactRevision, Stats, Removals) { IsPartial = IsPartial };
 
     /// <summary>Finds the revision of the newest change of any key in a range; 0 if there is none. Deletions count until they are compacted. O(keys).</summary>
     public long NewestChange(KeyRange range)
     {
         if (range.IsSingle)
         {
-            return KeyTree.Find(_tree, range.Key) is { } slot ? KeySlot.Newest(slot).ModRevision : 0;
+            return KeyTree.Find(Tree, range.Key) is { } slot ? KeySlot.Newest(slot).ModRevision : 0;
         }
 
         var newest = 0L;
-        var cursor = new KeyCursor(_tree, range);
+        var cursor = new KeyCursor(Tree, range);
         while (cursor.MoveNext())
         {
             newest = Math.Max(newest, KeySlot.Newest(cursor.Slot).ModRevision);
@@ -155,7 +169,7 @@ public sealed class MvccRoot : IKvReader
     {
         ArgumentNullException.ThrowIfNull(change);
         var before = change.ModRevision - 1;
-        if (before < CompactRevision || KeyTree.Find(_tree, change.Key) is not { } slot)
+        if (before < CompactRevision || KeyTree.Find(Tree, change.Key) is not { } slot)
         {
             return null;
         }
@@ -181,7 +195,7 @@ public sealed class MvccRoot : IKvReader
             return KvError.FutureRev;
         }
 
-        return KeySlice.Take(_tree, History, within, revision, maxKeys, maxBytes);
+        return KeySlice.Take(Tree, History, within, revision, maxKeys, maxBytes);
     }
 
     /// <summary>Reads changes from main revision <paramref name="from"/> on. See <see cref="Mvcc.History.Read"/>.</summary>
@@ -218,7 +232,7 @@ public sealed class MvccRoot : IKvReader
         var next = history.IndexOf(new Revision(after.Main, after.Sub + 1));
         for (var end = history.IndexOf(CompactRevision + 1); next < end; next++)
         {
-            if (KeyTree.Find(_tree, history.KeyAt(next)) is { } slot && KeySlot.Oldest(slot).Revision <= history.RevisionAt(next))
+            if (KeyTree.Find(Tree, history.KeyAt(next)) is { } slot && KeySlot.Oldest(slot).Revision <= history.RevisionAt(next))
             {
                 records.AddPositions(next, count: 1);
             }
@@ -231,14 +245,14 @@ public sealed class MvccRoot : IKvReader
     /// <summary>Finds a stored record (see <see cref="StoredAfter"/>); null if there is none. O(log n).</summary>
     internal KeyVersion? FindRecord(ReadOnlySpan<byte> key, Revision revision)
     {
-        var record = KeyTree.Find(_tree, key) is { } slot ? KeySlot.At(slot, revision, History) : null;
+        var record = KeyTree.Find(Tree, key) is { } slot ? KeySlot.At(slot, revision, History) : null;
         return record?.Revision == revision ? record : null;
     }
 
     /// <summary>Enumerates the keys of a range that were live at a revision, in key order. The revision must not be compacted.</summary>
     internal IEnumerable<KeyVersion> LiveAt(KeyRange range, long revision)
     {
-        var cursor = new KeyCursor(_tree, range);
+        var cursor = new KeyCursor(Tree, range);
         while (cursor.MoveNext())
         {
             if (KeySlot.LiveAt(cursor.Slot, revision, History) is { } version)
@@ -251,7 +265,7 @@ public sealed class MvccRoot : IKvReader
     /// <summary>Enumerates the live keys that have a lease, in key order. O(keys).</summary>
     internal IEnumerable<KeyVersion> LeasedKeys()
     {
-        var cursor = new KeyCursor(_tree, KeyRange.All);
+        var cursor = new KeyCursor(Tree, KeyRange.All);
         while (cursor.MoveNext())
         {
             if (KeySlot.Newest(cursor.Slot) is { Lease.IsNone: false } leased)
@@ -270,8 +284,8 @@ public sealed class MvccRoot : IKvReader
             return [];
         }
 
-        var kept = new List<KeyVersion>(_tree.Live);
-        var cursor = new KeyCursor(_tree, KeyRange.All);
+        var kept = new List<KeyVersion>(Tree.Live);
+        var cursor = new KeyCursor(Tree, KeyRange.All);
         while (cursor.MoveNext())
         {
             if (KeySlot.At(cursor.Slot, CompactRevision, History) is { } newest
@@ -289,7 +303,7 @@ public sealed class MvccRoot : IKvReader
     /// <summary>Whether any key is live at a revision; stops at the first.</summary>
     internal bool AnyLiveAt(long revision)
     {
-        var cursor = new KeyCursor(_tree, KeyRange.All);
+        var cursor = new KeyCursor(Tree, KeyRange.All);
         while (cursor.MoveNext())
         {
             if (KeySlot.LiveAt(cursor.Slot, revision, History) is not null)
@@ -301,13 +315,15 @@ public sealed class MvccRoot : IKvReader
         return false;
     }
 
+    private static IOException Unreadable() => new("this member is loading a snapshot from the leader");
+
     /// <summary>Collects the records that only the tree has: at most the oldest version of each key.</summary>
     private List<KeyVersion> StoredBeforeHistory(Revision after)
     {
         var history = History.Retained;
         var end = history.Count > 0 ? history.RevisionAt(0) : KeySlot.EndOf(CurrentRevision);
-        var records = new List<KeyVersion>(after == default ? _tree.Live : 0);
-        var cursor = new KeyCursor(_tree, KeyRange.All);
+        var records = new List<KeyVersion>(after == default ? Tree.Live : 0);
+        var cursor = new KeyCursor(Tree, KeyRange.All);
         while (cursor.MoveNext())
         {
             var oldest = KeySlot.Oldest(cursor.Slot);

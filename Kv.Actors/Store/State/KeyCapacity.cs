@@ -19,9 +19,6 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
     /// <summary>The bytes that a lease counts towards the limit; 0 if the operator has set a limit for keys or for leases, which keeps them apart.</summary>
     public int BytesPerLease { get; init; }
 
-    /// <summary>The most memory of the keys of two states.</summary>
-    private double TwoStatesBytes => Math.Max(MaxBytes, LimitBytes * MemoryBudget.PeakFactor);
-
     public static KeyCapacity Of(MemoryBudget memory, long limitBytes) => new(limitBytes, Math.Max(limitBytes, memory.MaxKeyBytes));
 
     /// <summary>Returns the memory of the keys, and of the leases if they count.</summary>
@@ -41,28 +38,21 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
     /// <param name="source">Its buckets, for the members.</param>
     /// <param name="storedBytes">The size of its records.</param>
     /// <param name="count">Reads its records. It is called only if they may not fit.</param>
-    /// <param name="heldBytes">The memory of the keys that stay during the load.</param>
+    /// <param name="heldBytes">The memory of the keys that stay during the load. Their clients need a quarter of the room.</param>
     /// <exception cref="KeysDoNotFitException">It does not fit.</exception>
     public void CheckLoad(IBucketSource source, long storedBytes, Func<KeyCensus> count, long heldBytes = 0)
     {
-        var room = MaxBytes - heldBytes;
+        var room = (IsWorthFreeing(heldBytes) ? MaxBytes / 4 * 3 : MaxBytes) - heldBytes;
         if (storedBytes * KeyMemory.MaxPerStoredByte <= room)
         {
             return;
         }
 
         var members = EtcdMetadataMapper.MembersIn(source);
-        if (Covers(members))
+        var isKnownToFit = Covers(members) && !IsWorthFreeing(heldBytes);
+        if (!isKnownToFit && count().Bytes is var bytes && bytes > room)
         {
-            if (IsWorthFreeing(heldBytes) && heldBytes + count().Bytes > TwoStatesBytes)
-            {
-                throw new KeysDoNotFitException(
-                    "the leader's snapshot does not fit into memory beside this member's old keys: start the member again, and it loads the snapshot alone");
-            }
-        }
-        else if (count().Bytes is var bytes && bytes > room)
-        {
-            throw new KeysDoNotFitException(Describe(Math.Max(bytes, heldBytes), KeyMemoryLimit.PublishedIn(members)));
+            throw new KeysDoNotFitException(Describe(bytes, KeyMemoryLimit.PublishedIn(members)));
         }
     }
 

@@ -48,7 +48,7 @@ internal sealed class EarlyCompaction
     {
         var keys = root.Kv;
         _largeChanges.Samples.Add(now, keys.CurrentRevision);
-        if (keys.FinishedCompactRevision < keys.CompactRevision)
+        if (keys.IsReleased || keys.FinishedCompactRevision < keys.CompactRevision)
         {
             _alarmCountsFrom = now.Plus(_alarmDelay);
             return null;

@@ -46,7 +46,8 @@ public sealed class RequestAuthorizer
     {
         ArgumentNullException.ThrowIfNull(context);
         var root = _node.PublishedState.Current;
-        return linearizable || (root.Auth.IsEnabled && Jwt is null && TokenOf(context) is { } token && SimpleTokens.IndexOf(token) > root.AppliedIndex)
+        var needsLaterRoot = linearizable || root.Kv.IsReleased;
+        return needsLaterRoot || (root.Auth.IsEnabled && Jwt is null && TokenOf(context) is { } token && SimpleTokens.IndexOf(token) > root.AppliedIndex)
             ? _node.Reads.LinearizableAsync(context.CancellationToken)
             : ValueTask.FromResult<Outcome<StoreRoot>>(root);
     }

@@ -107,7 +107,7 @@ public sealed class SmallMemberTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_that_does_not_fit_beside_the_old_keys_is_loaded_at_the_next_start()
+    public async Task A_snapshot_that_does_not_fit_beside_the_old_keys_is_loaded_without_them()
     {
         // After an earlier snapshot, the leader would keep the log for the member, which would then need no other.
         const string Settings = "kv.raft.catch-up-entries = 1, kv.raft.snapshot-log-retention-bytes = 1, "
@@ -130,13 +130,10 @@ public sealed class SmallMemberTests : IAsyncDisposable
             await _cluster.PutAsync(leader, "other", "v");
         }
 
-        var first = await _cluster.StartAsync("small", _names, publish: false, more: Settings);
-        var exit = await first.Ended.WaitAsync(TestCluster.Patience);
-        Assert.Contains("start the member again", exit.Reason, StringComparison.Ordinal);
-        await _cluster.StopAsync("small");
-
-        await _cluster.StartAsync("small", _names, more: Settings);
+        var small = await _cluster.StartAsync("small", _names, more: Settings);
         await _cluster.ConvergedAsync();
+        Assert.True(small.HasCurrentData);
+        Assert.Equal(1, small.PublishedState.Current.Kv.Count(KeyRange.All));
     }
 
     [Fact]

@@ -45,7 +45,7 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
 
     /// <summary>Moves a view to another state, in which the caller may have other permissions.</summary>
     private static ValueTask<AdapterResult<StoreView>> AdvanceAsync(IStoreCaller caller, StoreView view, StoreRoot root) =>
-        ReferenceEquals(root.Auth, view.Root.Auth)
+        ReferenceEquals(root.Auth, view.Root.Auth) && !root.Kv.IsReleased
             ? ValueTask.FromResult<AdapterResult<StoreView>>(view with { Root = root })
             : StoreClient.AuthorizeAsync(caller, root);
 

@@ -31,7 +31,7 @@ internal sealed class TreeMaintenance(ConnectionServices services)
         var (node, state) = (services.Store.Node, services.Store.LocalState);
         var root = state.Kv;
         _largeChanges.Samples.Add(services.Now, root.CurrentRevision);
-        if (root.Get(TreeKeys.State) is null || !node.HasCurrentData)
+        if (root.IsReleased || root.Get(TreeKeys.State) is null || !node.HasCurrentData)
         {
             return null;
         }
@@ -64,8 +64,10 @@ internal sealed class TreeMaintenance(ConnectionServices services)
     /// <summary>Deletes empty containers and expired TTL nodes. O(containers and TTL nodes).</summary>
     public async Task SweepAsync()
     {
-        var (tree, now) = (new TreeView(services.Store.LocalState), services.Store.Clock.GetUtcNow().ToUnixTimeMilliseconds());
-        if (tree.State is not { Import: 0 } || !services.Store.Node.HasCurrentData || tree.Root.Kv.Count(TreeKeys.Sweeps) == 0)
+        var state = services.Store.LocalState;
+        var tree = state.Kv.IsReleased ? null : new TreeView(state);
+        var now = services.Store.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+        if (tree?.State is not { Import: 0 } || !services.Store.Node.HasCurrentData || tree.Root.Kv.Count(TreeKeys.Sweeps) == 0)
         {
             return;
         }
