@@ -152,6 +152,7 @@ internal static class GatewayProcess
         using var program = new ProgramFiles(ProgramFiles.Own, log.ProgramExchanged, clock);
         using var trimmer = HeapTrimmer.OfProcess(clock);
         HeapLimit.Follow(member.Node.Memory, member.Node.Settings.Memory.HeapBytes);
+        using var meter = new ProcessMemory(member.Node.Memory, member.Node.Settings.Memory, clock);
         signals.EndInOrder();
         await member.ServeAsync().ConfigureAwait(false);
         var ready = new ReadyMessages(options, UiPages.Root, log);

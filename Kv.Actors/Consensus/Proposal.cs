@@ -40,6 +40,9 @@ internal abstract class Proposal
     /// <summary>The request's turn among the tenants, which ends with the proposal; null without one.</summary>
     public Turn? Turn { get; init; }
 
+    /// <summary>The memory that applying it may take.</summary>
+    public long ReservedBytes { get; init; }
+
     /// <summary>The decoded request, which this member applies without decoding it again.</summary>
     public InternalRaftRequest Request { get; }
 

@@ -36,6 +36,7 @@ internal static class NodeGauges
         metrics.QuotaBytes.Set(node.Settings.QuotaBytes);
         metrics.EventQuotaBytes.Set(node.Settings.EventQuotaBytes);
         metrics.KeyMemoryLimitBytes.From(() => Math.Min(node.KeyMemoryLimit.Bytes, node.Settings.KeyMemoryBytes));
+        metrics.UncountedMemoryBytes.From(() => node.Memory.UncountedBytes);
         metrics.KeyMemoryBytes.From(() => node.Settings.KeyCapacity.BytesOf(published.Current.Kv.Stats));
         metrics.EventBytes.From(() => published.Current.Kv.Stats.EventBytes);
         metrics.CurrentRevision.From(() => published.Current.Kv.CurrentRevision);

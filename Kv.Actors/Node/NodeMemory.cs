@@ -43,9 +43,10 @@ internal static class NodeMemory
     {
         // One delete or snapshot can double the keys, with no time to evict a client. A checkpoint or snapshot copies the leases.
         var stateBytes = 2 * (stats.KeyMemoryBytes - stats.DeletionBytes + (stats.Leases * KeyMemory.LeaseBytes));
+        var deletionBytes = Math.Max(0, stats.KeyMemoryBytes - (2 * stats.DeletionBytes));
         var leastValueBytes = Math.Min(stats.RecordBytes, files.LeastMemoryBytes);
         var valueBytes = Math.Min(stats.RecordBytes, files.MemoryBytes);
-        account.SetStoreBytes(stateBytes + leastValueBytes + otherBytes, cacheBytes: valueBytes - leastValueBytes);
+        account.SetStoreBytes(stateBytes + leastValueBytes + otherBytes, cacheBytes: valueBytes - leastValueBytes, deletionBytes);
     }
 
     /// <summary>The log does not shrink, because a follower would then need a snapshot sooner.</summary>

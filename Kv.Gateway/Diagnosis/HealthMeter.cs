@@ -4,6 +4,7 @@ using Kv.Actors.Overload;
 using Kv.Actors.Settings;
 using Kv.Gateway.Config;
 using Kv.Gateway.Diagnosis.Findings;
+using Kv.Gateway.Platform;
 using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Diagnosis;
@@ -47,6 +48,8 @@ internal sealed class HealthMeter
         var metrics = _context.Metrics;
         health.Settings.Add(SharedSettings.Of(settings));
         health.ElectionTimeoutMs = settings.ElectionTimeout.TotalMilliseconds;
+        health.MemoryLimitAtStart = ControlGroup.LimitAtStart ?? 0;
+        health.MemoryLimit = ControlGroup.LimitAtStart is null ? 0 : ControlGroup.ReadLimit() ?? 0;
         health.LostValuesEnd = node.LostValuesEnd;
         health.WriteOverload = FiguresOf(node.Gate.WriteOverload);
         health.ReadOverload = FiguresOf(node.Gate.ReadOverload);

@@ -1,6 +1,4 @@
-using System.Net;
 using Kv.Actors.Metrics;
-using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Gateway.Audit;
 using Kv.Gateway.Auth;
@@ -15,13 +13,10 @@ namespace Kv.Gateway;
 /// <summary>The services that all protocols of a member share. Those that need the node are created on first use.</summary>
 internal sealed class ProtocolContext : IDisposable
 {
-    private const string TransitLimit = "response-bytes";
-
     private readonly Lazy<RequestAuthorizer> _authorizer;
     private readonly Lazy<PasswordHasher> _passwords;
     private readonly Lazy<MemberInsight> _insight;
     private readonly AuditLog? _auditLog;
-    private readonly LogRateLimiter _evictionLines = new(TimeProvider.System, burst: 1, TimeSpan.FromMinutes(1));
 
     /// <exception cref="IOException">The audit log cannot be opened.</exception>
     public ProtocolContext(KvServerOptions options, Func<KvNode> node, NodeMetrics metrics, ILoggerFactory logs, ILogger log, CancellationToken stopping)
@@ -32,12 +27,7 @@ internal sealed class ProtocolContext : IDisposable
         _insight = new(() => new MemberInsight(node()));
         FailedLogins = new FailedLogins(logs.CreateLogger<FailedLogins>(), Clock);
         Access = new HttpAccess(options.Cors, options.HostWhitelist);
-        Memory = new ResponseMemory(() => node().Memory.TransitBytes)
-        {
-            FindExcess = () => node().Settings.Memory.ResponseExcessBytes,
-            Evicted = LogEviction,
-            Refused = ReportRefusal,
-        };
+        Memory = new TransitMemory(node, log);
         Samples = options.EnableUi ? new CallSamples(client => Authorizer.FindUser(client), Clock) : null;
         if (options.Audit is { } audit)
         {
@@ -100,7 +90,7 @@ internal sealed class ProtocolContext : IDisposable
         Audit is { } audit ? http => audit.Value.RecordAsync(http, handler, rules ?? AuditRules.Default) : handler;
 
     /// <summary>Creates the metrics of <see cref="Memory"/>. The node must have started.</summary>
-    public void PublishLimits() => Node().Refusals.Publish(TransitLimit, () => Memory.Held, () => Memory.Limit);
+    public void PublishLimits() => Node().Refusals.Publish(TransitMemory.Name, () => Memory.Held, () => Memory.Limit);
 
     /// <inheritdoc/>
     public void Dispose()
@@ -111,20 +101,5 @@ internal sealed class ProtocolContext : IDisposable
         }
 
         _auditLog?.Dispose();
-    }
-
-    private void ReportRefusal(EndPoint? client)
-    {
-        var setting = Node().Settings.Clients.ResponseBytes is null ? MemoryAccount.Setting : "kv.limits.response-bytes";
-        Node().Refusals.Report(TransitLimit, setting, $"{client}");
-    }
-
-    private void LogEviction(EndPoint? client)
-    {
-        Node().Refusals.Count(TransitLimit);
-        if (_evictionLines.TryTake(out var unlogged))
-        {
-            Log.ClientEvicted($"{client}", unlogged + 1);
-        }
     }
 }

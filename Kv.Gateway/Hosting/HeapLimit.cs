@@ -17,6 +17,11 @@ internal static class HeapLimit
     /// <summary>The limit changes in steps of this part of the heap, because each change pauses the process.</summary>
     private const int Steps = 64;
 
+    /// <summary>.NET's array pool keeps arrays for each thread and each processor. A small heap has room for those of few.</summary>
+    private const long HeapBytesPerThread = 24L << 20, HeapBytesPerPartition = 96L << 20;
+
+    private const string PoolPartitions = "DOTNET_SYSTEM_BUFFERS_SHAREDARRAYPOOL_MAXPARTITIONCOUNT";
+
     private static bool _isFixed = true;
 
     /// <summary>Applies the limit, unless the operator has set one. Call it before anything reads the memory budget.</summary>
@@ -27,6 +32,12 @@ internal static class HeapLimit
             Libc.DisableHugePages();                           // to form them, the kernel fills the gaps that were returned to it, beyond any limit
         }
 
+        var current = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        var partitions = Math.Max(2, current / HeapBytesPerPartition);
+        Environment.SetEnvironmentVariable(PoolPartitions, environment.GetValueOrDefault(PoolPartitions, $"{partitions}"));
+        ThreadPool.GetMinThreads(out var threads, out var ioThreads);
+        ThreadPool.SetMinThreads((int)Math.Min(threads, Math.Max(4, current / HeapBytesPerThread)), ioThreads);
+        ControlGroup.LimitAtStart = ControlGroup.ReadLimit() ?? 0;
         var isSet = environment.Keys.Any(static name => name.Contains(Setting, StringComparison.Ordinal));
         _isFixed = isSet || !Environment.Is64BitProcess;
         if (_isFixed)
@@ -34,7 +45,6 @@ internal static class HeapLimit
             return;
         }
 
-        var current = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
         var wanted = Choose(current, ControlGroup.ReadMemoryHigh(), RuntimeFeature.IsDynamicCodeSupported);
         if (wanted < current)
         {

@@ -40,9 +40,9 @@ internal static class LargeArrays
     public static T[] Of<T>(long length) => Allocate(length, static count => new T[count]);
 
     /// <summary>Like <see cref="Array.Resize"/>.</summary>
-    public static void Resize(ref byte[] array, int length)
+    public static void Resize<T>(ref T[] array, int length)
     {
-        var resized = Allocate(length, static bytes => new byte[bytes]);
+        var resized = Of<T>(length);
         array.AsSpan(0, Math.Min(array.Length, length)).CopyTo(resized);
         array = resized;
     }

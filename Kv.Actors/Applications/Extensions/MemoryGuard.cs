@@ -22,15 +22,9 @@ internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
     private long _inOrder;
 
     /// <summary>Creates a guard of this process's heap.</summary>
-    public static MemoryGuard OfProcess() => new((long)(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes * Share), new Heap(
-        static () => GC.GetTotalMemory(forceFullCollection: false),
-        static () =>
-        {
-            var (blocking, background) = (GC.GetGCMemoryInfo(GCKind.FullBlocking), GC.GetGCMemoryInfo(GCKind.Background));
-            var last = blocking.Index > background.Index ? blocking : background;
-            return (last.Index, last.HeapSizeBytes - last.FragmentedBytes);
-        },
-        FullCollection.Begin));
+    public static MemoryGuard OfProcess() => new(
+        (long)(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes * Share),
+        new Heap(static () => GC.GetTotalMemory(forceFullCollection: false), FullCollection.FindLast, FullCollection.Begin));
 
     /// <summary>Checks whether memory is low. Call it about once a second.</summary>
     /// <typeparam name="T">The type that represents an extension.</typeparam>

@@ -129,6 +129,8 @@ public sealed class NodeMetrics
 
     internal Gauge KeyMemoryLimitBytes { get; }
 
+    internal Gauge UncountedMemoryBytes { get; }
+
     // Disk
     /// <summary><c>etcd_disk_wal_fsync_duration_seconds</c>: The latency distributions of fsync called by WAL.</summary>
     public Histogram WalFsyncDuration { get; }
@@ -383,6 +385,7 @@ public sealed class NodeMetrics
         EventBytes = registry.Gauge("kvactors_events_bytes", "Size of the events and snapshots of persistent actors, in bytes.");
         KeyMemoryBytes = registry.Gauge("kvactors_key_memory_bytes", "Estimated memory of the keys and their versions, in bytes.");
         KeyMemoryLimitBytes = registry.Gauge("kvactors_key_memory_limit_bytes", "The cluster's limit for keys, or this member's if lower, in bytes.");
+        UncountedMemoryBytes = registry.Gauge("kvactors_uncounted_memory_bytes", "Measured memory that the member's estimates do not explain, in bytes.");
         EventQuotaBytes = registry.Gauge("kvactors_events_quota_bytes", "Quota of the events and snapshots of persistent actors, in bytes.");
 
         // Disk

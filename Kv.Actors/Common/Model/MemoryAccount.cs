@@ -3,11 +3,12 @@ namespace Kv.Actors.Model;
 /// <summary>Shares a member's memory between the store, the clients' connections, streams and watchers, and data in transit. Thread-safe.</summary>
 /// <remarks>
 /// <code>
-///  | store | connections, streams, watchers | in transit, or free | last 16th | reserves |
-///          |◄───────────────────────────── room ─────────────────────────────►|
+///  | store | uncounted | connections, streams, watchers | in transit, or free | last 16th | reserves |
+///                      |◄───────────────────────────── room ─────────────────────────────►|
 /// </code>
 /// The store comes first, because every member must apply what the cluster has accepted. Any client may fill the room that it leaves, up to the last 16th.
 /// There the largest clients are refused. When the others or the store have taken half of that 16th too, the largest are disconnected.
+/// <para>All these are estimates. What the process measurably holds beyond them is charged as uncounted: see <see cref="Correct"/>.</para>
 /// <para>A resource for which the operator has set a number follows only that number, and reduces the room of the others.</para>
 /// </remarks>
 internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
@@ -24,7 +25,11 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     private readonly ClientHoldings _holdings = new(budget.ReserveBytes / 4);
     private readonly Usage[] _usage = [.. Enum.GetValues<ClientResource>().Select(resource => new Usage(limits.Of(resource)))];
     private long _storeBytes;
+    private long _deletionBytes;                               // the part of the store's bytes that it does not hold yet
     private long _cacheBytes;
+    private long _transitBytes;
+    private long _scanBytes;
+    private long _uncountedHeapBytes, _uncountedNativeBytes;
     private long _countedBytes;                                // of resources that have a number as their limit
     private long _sharedBytes;                                 // of the others
     private long _nativeBytes;                                 // the part of both that is outside the heap
@@ -43,26 +48,57 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     public Action? NativeBytesChanged { get; set; }
 
     /// <summary>The bytes by which the heap must stay below its limit, because connections take more than the room outside it.</summary>
-    public long BorrowedHeapBytes => Math.Max(0, _nativeBytes + _socketBytes - budget.NativeBytes);
+    public long BorrowedHeapBytes => Math.Max(0, _nativeBytes + _uncountedNativeBytes + _socketBytes - budget.NativeBytes);
 
     /// <summary>The size of the account.</summary>
     public long TotalBytes => budget.SharedBytes + OutsideBytes;
 
-    /// <summary>The bytes of the store, and of all connections, streams and watchers.</summary>
-    public long UsedBytes => _storeBytes + _countedBytes + _sharedBytes;
+    /// <summary>The bytes of all holders but the cache.</summary>
+    public long UsedBytes => LastingBytes + TransitBytes + _scanBytes;
 
-    /// <summary>The present limit of unread responses and of requests in progress.</summary>
-    public long TransitBytes => limits.ResponseBytes ?? (budget.TransitReserveBytes + (FreeBytes / TransitCopies));
+    /// <summary>The measured bytes that no estimate explains.</summary>
+    public long UncountedBytes => _uncountedHeapBytes + ChargedNativeBytes;
+
+    /// <summary>The live objects in the heap by the estimates.</summary>
+    public long EstimatedHeapBytes => UsedBytes + _cacheBytes - _deletionBytes - UncountedBytes - _nativeBytes - _socketBytes;
+
+    /// <summary>The connections' memory outside the heap by the estimates.</summary>
+    public long EstimatedNativeBytes => _nativeBytes;
+
+    /// <summary>The bytes of unread responses and of requests in progress.</summary>
+    public long TransitBytes => Volatile.Read(ref _transitBytes);
+
+    /// <summary>The present limit of <see cref="TransitBytes"/>.</summary>
+    public long MaxTransitBytes => limits.ResponseBytes ?? FreeTransitBytes;
+
+    /// <summary>The bytes above <see cref="MaxTransitBytes"/> at which connections are closed.</summary>
+    public long TransitExcessBytes => Math.Min(budget.ResponseExcessBytes, HeapRoomBytes);
+
+    /// <summary>Whether the free memory has room for more reads than a small machine would run.</summary>
+    public bool HasRoomForReads => Volatile.Read(ref _scanBytes) + TransitBytes < FreeTransitBytes;
+
+    /// <summary>Whether uncounted memory leaves the store no room to grow. Disconnecting clients cannot change that.</summary>
+    public bool IsExhausted => _uncountedHeapBytes > 0 && _storeBytes + _uncountedHeapBytes > budget.SharedBytes;
 
     /// <summary>Whether the cache must shrink. That takes a moment, so it begins while an eighth is still free.</summary>
-    public bool IsShort => UsedBytes + _cacheBytes > TotalBytes - (TotalBytes / 8);
+    public bool IsShort => IsShortWith(_cacheBytes);
 
-    private long FreeBytes => Math.Max(0, TotalBytes - UsedBytes - (IsShort ? 0 : _cacheBytes));
+    /// <summary>The first uncounted bytes outside the heap only lower the heap limit, at the cost of the garbage collector's reserve.</summary>
+    private long ChargedNativeBytes => Math.Max(0, _uncountedNativeBytes - (budget.HeapBytes / 8));
+
+    private long LastingBytes => _storeBytes + UncountedBytes + _countedBytes + _sharedBytes;
+
+    /// <summary>In a heap that is really full, the reserves for data in transit are halved. The room to delete all keys is free until that happens.</summary>
+    private long HeapRoomBytes => Math.Max(budget.TransitReserveBytes, TotalBytes - LastingBytes + _deletionBytes) / 2;
+
+    private long FreeBytes => Math.Max(0, TotalBytes - LastingBytes - (IsShort ? 0 : _cacheBytes));
+
+    private long FreeTransitBytes => Math.Min(budget.TransitReserveBytes + (FreeBytes / TransitCopies), HeapRoomBytes);
 
     /// <summary>The connections' bytes that have room outside the heap.</summary>
-    private long OutsideBytes => Math.Min(_nativeBytes, budget.NativeBytes);
+    private long OutsideBytes => Math.Min(_nativeBytes + ChargedNativeBytes, budget.NativeBytes);
 
-    private long Room => Math.Max(budget.SharedBytes - _storeBytes - _countedBytes, budget.LeastClientBytes) + OutsideBytes;
+    private long Room => Math.Max(budget.SharedBytes - _storeBytes - UncountedBytes - _countedBytes, budget.LeastClientBytes) + OutsideBytes;
 
     private long OpenRoom => Room - (Room / LastPart);
 
@@ -91,18 +127,46 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
         }
     }
 
-    /// <summary>Names the largest client of the resource that takes the most memory; null if the store takes more than all clients.</summary>
-    public string? FindLargestHolder() =>
-        _storeBytes >= UsedBytes / 2 ? null : LargestHolderOf(Enum.GetValues<ClientResource>().MaxBy(resource => _usage[(int)resource].Bytes));
+    /// <summary>Names the largest client of the resource that takes the most memory; null if the store takes more than all else.</summary>
+    public string? FindLargestHolder()
+    {
+        var (resource, usage) = _usage.Index().MaxBy(static indexed => indexed.Item.Bytes);
+        if (UncountedBytes > Math.Max(usage.Bytes, TotalBytes / LastPart))
+        {
+            return "uncounted memory, such as extensions, users and roles, or other processes in the container";
+        }
+
+        return _storeBytes >= LastingBytes / 2 ? null : LargestHolderOf((ClientResource)resource);
+    }
 
     /// <summary>Sets the memory of the store, and disconnects the clients that have used it so far.</summary>
     /// <param name="cacheBytes">Further memory, which the store gives up when <see cref="IsShort"/>.</param>
-    public void SetStoreBytes(long bytes, long cacheBytes = 0)
+    /// <param name="deletionBytes">The part of <paramref name="bytes"/> that is kept free for deleting all keys.</param>
+    public void SetStoreBytes(long bytes, long cacheBytes = 0, long deletionBytes = 0)
     {
+        Volatile.Write(ref _deletionBytes, deletionBytes);
         Volatile.Write(ref _cacheBytes, cacheBytes);
         Volatile.Write(ref _storeBytes, bytes);
         EvictIfNeeded();
     }
+
+    /// <summary>Whether less than an eighth would be free with further bytes.</summary>
+    public bool IsShortWith(long bytes) => LastingBytes + bytes > TotalBytes - (TotalBytes / 8);
+
+    /// <summary>Charges the memory that the process holds beyond the estimates, in the heap and outside it, in place of the previous charge.</summary>
+    public void Correct(long heapBytes, long nativeBytes)
+    {
+        Volatile.Write(ref _uncountedHeapBytes, heapBytes);
+        Volatile.Write(ref _uncountedNativeBytes, nativeBytes);
+        EvictIfNeeded();
+        NativeBytesChanged?.Invoke();
+    }
+
+    /// <summary>Charges data in transit; a negative number releases it.</summary>
+    public void AddTransitBytes(long bytes) => Interlocked.Add(ref _transitBytes, bytes);
+
+    /// <summary>Charges the memory of a read before it is allocated; a negative number releases it.</summary>
+    public void AddScanBytes(long bytes) => Interlocked.Add(ref _scanBytes, bytes);
 
     /// <summary>Notes that data in transit is in the kernel's buffers; a negative number removes it.</summary>
     public void AddSocketBytes(long bytes)

@@ -1,6 +1,7 @@
 using Kv.Actors.Apply;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Settings;
@@ -15,6 +16,11 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
 {
     /// <summary>As in the <see cref="MemoryAccount"/>, one client may take all but this part of the leases that fit.</summary>
     private const int LeaseReservePart = 16;
+
+    /// <summary>The writes that are in progress on all members when the keys reach their limit pass it by about this part.</summary>
+    private const int OvershootPart = 16;
+
+    private const long LeastOvershootBytes = 1 << 20;
 
     private readonly KeyCapacity _capacity = settings.KeyCapacity;
 
@@ -45,6 +51,21 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
         return request.Txn is { } txn ? CheckOwners(root, txn, user) : CheckOwner(root, request.Put?.Lease ?? request.LeaseRevoke?.ID ?? 0, user);
     }
 
+    /// <summary>Returns the most memory that applying a write takes: its keys, and the results of its reads.</summary>
+    public static long ReservationOf(MvccRoot keys, in Write write)
+    {
+        if (write.Request.Txn is not { } txn)
+        {
+            return write.ModulePuts * KeyMemory.PutBytes;
+        }
+
+        var shape = TxnShape.Of(txn);
+        return ((long)shape.Puts * KeyMemory.PutBytes) + (shape.Ranges > 0 ? Demand.Of(keys, txn).MemoryBytes : 0);
+    }
+
+    /// <summary>Returns the reservations that this member's writes in progress may have. The members do not know each other's.</summary>
+    public long MaxReservedBytes(StoreRoot root) => Math.Max(KeyMemoryOf(root).Bytes / OvershootPart, LeastOvershootBytes) / VotersOf(root);
+
     public Refusal? CheckScan(Tenant? tenant, RequesterKind kind, in Demand demand)
     {
         var isLimited = tenant is not null && (demand.Puts > 0 || Applies(Rules.DeleteScan, kind));
@@ -73,7 +94,7 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
             return Refusal.Quota;
         }
 
-        if (cost != default && KeyMemoryOf(root).IsReachedBy(root.Kv.Stats))
+        if (cost != default && !FitsKeyMemory(root, request))
         {
             return Refusal.KeyMemory;
         }
@@ -117,6 +138,17 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
 
     public TenantShare LeaseShareOf(StoreRoot root, Tenant tenant, in LeaseCounts counts = default) =>
         TenantShare.Of(LeaseLimitOf(root).Total, root.Kv.Stats.Leases + counts.Pending, root.TenantSpace.LeasesOf(tenant) + counts.PendingOfTenant);
+
+    private static int VotersOf(StoreRoot root) => Math.Max(1, root.Members.VotersByKeyMemory.Length);
+
+    /// <summary>The write that crosses the limit is accepted, unless it has tens of thousands of puts, as nested transactions can.</summary>
+    private bool FitsKeyMemory(StoreRoot root, InternalRaftRequest request)
+    {
+        var limit = KeyMemoryOf(root);
+        var freeBytes = limit.Bytes - limit.UsedBy(root.Kv.Stats);
+        var putBytes = request.Txn is { } txn ? (long)TxnShape.Of(txn).Puts * KeyMemory.PutBytes : 0;
+        return freeBytes > 0 && putBytes - (freeBytes / VotersOf(root)) <= Math.Max(limit.Bytes / OvershootPart, LeastOvershootBytes);
+    }
 
     private static KvError CheckOwners(StoreRoot root, TxnRequest txn, string user)
     {

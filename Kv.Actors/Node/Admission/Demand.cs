@@ -11,12 +11,17 @@ namespace Kv.Actors.Admission;
 /// <param name="FirstKey">Empty for a request without keys.</param>
 /// <param name="Bytes">The keys and values of its puts, or the expected size of a read's response.</param>
 /// <param name="ScannedKeys">The keys that its reads and comparisons of ranges visit.</param>
-internal readonly record struct Demand(ReadOnlyMemory<byte> FirstKey, long Puts = 0, long Bytes = 0, long ScannedKeys = 0, long DeletedKeys = 0)
+/// <param name="ScratchBytes">The memory of its sorts and of its reads at old revisions.</param>
+internal readonly record struct Demand(
+    ReadOnlyMemory<byte> FirstKey, long Puts = 0, long Bytes = 0, long ScannedKeys = 0, long DeletedKeys = 0, long ScratchBytes = 0)
 {
-    private const int SmallKeys = 256, SmallResponseBytes = 8 * 1024;
+    private const int SmallKeys = 256, SmallResponseBytes = 8 * 1024, SmallScratchBytes = 256 * 1024;
 
     /// <summary>Whether a read waits for room among the member's large reads.</summary>
-    public bool IsLarge { get; init; } = ScannedKeys > SmallKeys;
+    public bool IsLarge { get; init; } = ScannedKeys > SmallKeys || ScratchBytes > SmallScratchBytes;
+
+    /// <summary>The memory that its reads take until the response is built.</summary>
+    public long MemoryBytes => (ScannedKeys * sizeof(long)) + ScratchBytes;
 
     public TimeSpan ReadWeight => RequestWeight.OfRead(ScannedKeys, Bytes);
 
@@ -43,7 +48,8 @@ internal readonly record struct Demand(ReadOnlyMemory<byte> FirstKey, long Puts 
         var query = KvMapper.QueryOf(range);
         var live = keys.Count(query.Keys);
         var stopsAtLimit = query is { Limit: > 0, Revision: <= 0, HasBounds: false } && (query.IsNaturalOrder || query.Target == RangeTarget.Key);
-        return new Demand(range.Key.Memory, ScannedKeys: stopsAtLimit ? Math.Min(live, query.Limit) : live);
+        var scratchBytes = query.CountOnly ? 0 : RangeReader.ScratchBytesOf(query, live, keys.CurrentRevision, keys.History);
+        return new Demand(range.Key.Memory, ScannedKeys: stopsAtLimit ? Math.Min(live, query.Limit) : live, ScratchBytes: scratchBytes);
     }
 
     public static Demand Of(MvccRoot keys, TxnRequest txn)
@@ -79,5 +85,5 @@ internal readonly record struct Demand(ReadOnlyMemory<byte> FirstKey, long Puts 
 
     private Demand Plus(Demand other) => new(
         FirstKey.IsEmpty ? other.FirstKey : FirstKey,
-        Puts + other.Puts, Bytes + other.Bytes, ScannedKeys + other.ScannedKeys, DeletedKeys + other.DeletedKeys);
+        Puts + other.Puts, Bytes + other.Bytes, ScannedKeys + other.ScannedKeys, DeletedKeys + other.DeletedKeys, ScratchBytes + other.ScratchBytes);
 }

@@ -21,6 +21,7 @@ internal sealed class ReadTurn(Requester requester, Turn? turn, ReadWindow.Slot?
     public void EndRead(long keys, long bytes)
     {
         turn?.EndRead(keys, bytes);
+        _slot?.EndScan();
         if (_slot is not { } held || !Demand.IsLargeResponse(bytes))
         {
             return;

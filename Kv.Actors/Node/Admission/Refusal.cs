@@ -39,6 +39,8 @@ internal sealed record Refusal(KvError Error, string Limit, string Setting)
 
     public static Refusal KeyMemory { get; } = new(KvError.NoSpace, "key-memory", "kv.store.key-memory-bytes");
 
+    public static Refusal UncountedMemory { get; } = new(KvError.RequestTooManyRequests, "memory", Memory);
+
     public static Refusal Quota { get; } = new(KvError.NoSpace, "quota", "kv.store.quota-bytes (--quota-backend-bytes)");
 
     public static Refusal EventQuota { get; } = new(KvError.EventsFull, "event-quota", "kv.events.quota-bytes");

@@ -26,7 +26,7 @@ internal sealed partial class RequestGate
         ReadWindow.Slot? slot = null;
         if (error == KvError.None && demand.IsLarge && AdmissionRules.Applies(Rules.Room, requester.Kind))
         {
-            var entered = await TakeSlotAsync(_largeReads, requester, ReadWindow.SlotWeight).ConfigureAwait(false);
+            var entered = await TakeSlotAsync(_largeReads, requester, ReadWindow.SlotWeight, demand.MemoryBytes).ConfigureAwait(false);
             slot = entered.Value;
             error = entered.Error;
         }
@@ -45,7 +45,7 @@ internal sealed partial class RequestGate
     public async ValueTask<KvError> EnterResponseAsync(Requester requester, long bytes)
     {
         var lane = bytes <= MediumResponseBytes ? _mediumReads : _largeReads;
-        var entered = await TakeSlotAsync(lane, requester, RequestWeight.OfRead(keys: 0, bytes)).ConfigureAwait(false);
+        var entered = await TakeSlotAsync(lane, requester, RequestWeight.OfRead(keys: 0, bytes), scanBytes: 0).ConfigureAwait(false);
         using var turn = new ReadTurn(requester, turn: null, entered.Value, entered.Error);
         turn.EndRead(keys: 0, bytes);
         return entered.Error;
@@ -54,17 +54,18 @@ internal sealed partial class RequestGate
     private ReadLane CreateReadLane(int slotsPerProcessor)
     {
         var shared = _setup.Shared;
-        var window = new ReadWindow(slotsPerProcessor * shared.Executor.Processors, shared.Clock);
+        var processors = shared.Executor.Processors;
+        var window = new ReadWindow(slotsPerProcessor * processors, shared.Clock, _setup.Memory) { LeastSlots = slotsPerProcessor * Math.Min(2, processors) };
         var queue = new AdmissionQueue(window, _setup.Settings.Memory.WaitingWrites, stallTimeout: TimeSpan.MaxValue, shared.Clock, shared.Executor);
         return new ReadLane(window, queue);
     }
 
-    private ValueTask<Outcome<ReadWindow.Slot>> TakeSlotAsync(ReadLane lane, in Requester requester, TimeSpan weight)
+    private ValueTask<Outcome<ReadWindow.Slot>> TakeSlotAsync(ReadLane lane, in Requester requester, TimeSpan weight, long scanBytes)
     {
         var time = requester.Time;
-        if (lane.Queue.LetsPass(time))
+        if (lane.Queue.LetsPass(time) && lane.Window.TryEnter(weight, scanBytes) is { } slot)
         {
-            return ValueTask.FromResult<Outcome<ReadWindow.Slot>>(lane.Window.Enter(weight));
+            return ValueTask.FromResult<Outcome<ReadWindow.Slot>>(slot);
         }
 
         if (lane.Queue.IsOverloaded && Sheds(lane.Queue, requester.Client, unreceived: 0, time))
@@ -72,7 +73,7 @@ internal sealed partial class RequestGate
             return ValueTask.FromResult<Outcome<ReadWindow.Slot>>(KvError.RequestTooManyRequests);
         }
 
-        var waiter = new WaitingRead(this, lane, requester, weight, time);
+        var waiter = new WaitingRead(this, lane, requester, weight, scanBytes, time);
         lane.Queue.Add(waiter);
         return new ValueTask<Outcome<ReadWindow.Slot>>(waiter.Entered);
     }
@@ -80,7 +81,7 @@ internal sealed partial class RequestGate
     private sealed record ReadLane(ReadWindow Window, AdmissionQueue Queue);
 
     /// <summary>A read that has reached the gate after its caller has gone is dropped too, because no read cleans up.</summary>
-    private sealed class WaitingRead(RequestGate gate, ReadLane lane, Requester requester, TimeSpan weight, CallTime time)
+    private sealed class WaitingRead(RequestGate gate, ReadLane lane, Requester requester, TimeSpan weight, long scanBytes, CallTime time)
         : Waiter(requester.Client, ReadWindow.SlotWeight, isLarge: true, time, requester.Reader.AbortedOf(requester.Call))
     {
         private readonly TaskCompletionSource<Outcome<ReadWindow.Slot>> _entered = gate._setup.Shared.Executor.Promise<Outcome<ReadWindow.Slot>>();
@@ -93,7 +94,7 @@ internal sealed partial class RequestGate
         {
             if (result == WaitResult.Start)
             {
-                _entered.SetResult(lane.Window.Enter(weight, ended: () => lane.Queue.Answered(this)));
+                _entered.SetResult(lane.Window.Enter(weight, ended: () => lane.Queue.Answered(this), scanBytes));
                 return;
             }
 

@@ -116,6 +116,11 @@ internal sealed partial class RequestGate
             return WriteUnderAlarmAsync<T>(root, write, turn, alarm);
         }
 
+        if (_setup.Memory.IsExhausted && write.Grows && AdmissionRules.Applies(Rules.Room, write.Requester.Kind))
+        {
+            return RefuseAsync<T>(write, turn, Refusal.UncountedMemory);
+        }
+
         return Decisions.CheckStore<T>(root, write.Request) is { } refusal ? RefuseAsync<T>(write, turn, refusal) : WriteIfLeaseFitsAsync<T>(root, write, turn);
     }
 
@@ -189,7 +194,8 @@ internal sealed partial class RequestGate
         }
 
         var window = AdmissionRules.Applies(Rules.Room, write.Requester.Kind) ? _writeWindow : null;
-        return _setup.Proposer.ProposeAdmitted<T>(write.Request, HeaderOf(root, write), turn, window, out var answer) switch
+        var reservedBytes = AdmissionRules.ReservationOf(root.Kv, write);
+        return _setup.Proposer.ProposeAdmitted<T>(write.Request, HeaderOf(root, write), turn, window, reservedBytes, out var answer) switch
         {
             KvError.None => answer,
             KvError.RequestTooLarge => RefuseAsync<T>(write, turn, Refusal.RequestBytes),

@@ -52,6 +52,7 @@ internal sealed partial class RequestGate
         {
             IsOverloaded = () => _writeQueue!.IsOverloaded,
             FindShortage = FindWriteShortage,
+            MaxReservedBytes = () => Decisions.MaxReservedBytes(Root),
         };
         _writeQueue = new AdmissionQueue(_writeWindow, 2L * settings.MaxWaitingProposals, settings.RequestTimeout, shared.Clock, shared.Executor);
         _largeReads = CreateReadLane(ReadsPerProcessor);

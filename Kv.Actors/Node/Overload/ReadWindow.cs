@@ -8,7 +8,8 @@ namespace Kv.Actors.Overload;
 /// or when it has taken far longer than its work. While the processors stay idle and no read ends, the window also doubles: many clients may be stalled.
 /// </remarks>
 /// <param name="slots">The number of very large reads that run at once. Smaller ones take a part of a slot.</param>
-internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
+/// <param name="memory">While it is short, only one read builds its response, and <see cref="LeastSlots"/> send theirs.</param>
+internal sealed class ReadWindow(int slots, TimeProvider clock, MemoryAccount? memory = null) : IWindow
 {
     /// <summary>The time for which a read keeps its room at least, as a multiple of its weight.</summary>
     private const int MaxSlowdown = 32;
@@ -17,7 +18,7 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
 
     private readonly Lock _gate = new();
     private readonly HashSet<Slot> _running = [];
-    private long _usedTicks, _extraTicks;
+    private long _usedTicks, _extraTicks, _scanBytes;
     private MonotonicTime _extraUntil;
 
     /// <summary>The weight of a whole slot: a response of 4 MB.</summary>
@@ -32,15 +33,26 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
     /// <summary>The number of reads that have room.</summary>
     public int Count => _running.Count;
 
+    public int LeastSlots { get; init; } = 1;
+
     /// <inheritdoc/>
-    public bool HasRoom(bool isLarge) => Volatile.Read(ref _usedTicks) < (slots * SlotWeight.Ticks) + Volatile.Read(ref _extraTicks);
+    public bool HasRoom(bool isLarge) => memory?.HasRoomForReads != false ? HasSlot(slots) : Volatile.Read(ref _scanBytes) == 0 && HasSlot(LeastSlots);
+
+    /// <summary>Like <see cref="Enter"/>, but null without room. Many threads may have seen the same room.</summary>
+    public Slot? TryEnter(TimeSpan weight, long scanBytes)
+    {
+        using var locked = _gate.EnterScope();
+        return HasRoom(isLarge: true) ? Enter(weight, scanBytes: scanBytes) : null;
+    }
 
     /// <summary>Takes room for a read.</summary>
     /// <param name="weight">Its work; <see cref="SlotWeight"/> if its size is not known yet.</param>
     /// <param name="ended">Called when the slot is disposed.</param>
-    public Slot Enter(TimeSpan weight, Action? ended = null)
+    /// <param name="scanBytes">The memory that it takes until <see cref="Slot.EndScan"/>.</param>
+    public Slot Enter(TimeSpan weight, Action? ended = null, long scanBytes = 0)
     {
-        var slot = new Slot(this, MonotonicTime.Now(clock), ended) { Weight = weight };
+        var slot = new Slot(this, MonotonicTime.Now(clock), ended, scanBytes) { Weight = weight };
+        AddScanBytes(scanBytes);
         using var locked = _gate.EnterScope();
         Volatile.Write(ref _extraTicks, slot.Started < _extraUntil ? _extraTicks : 0);
         _running.Add(slot);
@@ -71,6 +83,8 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
         return isCpuBusy ? Shortage.Cpu : Shortage.Network;
     }
 
+    private bool HasSlot(int count) => Volatile.Read(ref _usedTicks) < (count * SlotWeight.Ticks) + Volatile.Read(ref _extraTicks);
+
     private void Remove(Slot slot)
     {
         if (_running.Remove(slot))
@@ -91,6 +105,16 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
         Freed?.Invoke();
     }
 
+    private void AddScanBytes(long bytes)
+    {
+        Interlocked.Add(ref _scanBytes, bytes);
+        memory?.AddScanBytes(bytes);
+        if (bytes < 0)
+        {
+            Freed?.Invoke();
+        }
+    }
+
     private void Leave(Slot slot)
     {
         lock (_gate)
@@ -103,9 +127,10 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
     }
 
     /// <summary>The room of one read. Dispose it when the response is sent, or will not be.</summary>
-    internal sealed class Slot(ReadWindow window, MonotonicTime started, Action? ended) : IDisposable
+    internal sealed class Slot(ReadWindow window, MonotonicTime started, Action? ended, long scanBytes) : IDisposable
     {
         private Action? _ended = ended;
+        private long _scanBytes = scanBytes;
 
         public MonotonicTime Started => started;
 
@@ -119,9 +144,13 @@ internal sealed class ReadWindow(int slots, TimeProvider clock) : IWindow
         /// <summary>Sets the work of sending the response.</summary>
         public void Resize(TimeSpan weight) => window.Resize(this, weight);
 
+        /// <summary>Releases the memory of the read, whose response is built. The transport charges that.</summary>
+        public void EndScan() => window.AddScanBytes(-Interlocked.Exchange(ref _scanBytes, 0));
+
         /// <inheritdoc/>
         public void Dispose()
         {
+            EndScan();
             Interlocked.Exchange(ref _ended, null)?.Invoke();
             window.Leave(this);
         }

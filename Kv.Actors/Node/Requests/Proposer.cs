@@ -40,11 +40,12 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int max
     /// <summary>Replicates a request that the gate has admitted.</summary>
     /// <param name="turn">Ends with the proposal.</param>
     /// <param name="window">Counts the proposal until it is answered.</param>
+    /// <param name="reservedBytes">See <see cref="Proposal.ReservedBytes"/>.</param>
     /// <param name="answer">The result of applying it. It completes only if the request was accepted.</param>
     /// <returns>None, or why it was not accepted.</returns>
     public KvError ProposeAdmitted<TResponse>(
-        InternalRaftRequest request, RequestHeader header, Turn? turn, IProposalWindow? window, out Task<Outcome<TResponse>> answer)
-        where TResponse : class => Propose(request, header, term: 0, turn, window, out answer);
+        InternalRaftRequest request, RequestHeader header, Turn? turn, IProposalWindow? window, long reservedBytes, out Task<Outcome<TResponse>> answer)
+        where TResponse : class => Propose(request, header, term: 0, turn, window, reservedBytes, out answer);
 
     /// <summary>Replicates the node's own request. It needs no permissions, and is accepted even while the log is being replayed.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
@@ -82,12 +83,13 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int max
     private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, RequestHeader header, ulong term)
         where TResponse : class
     {
-        var error = Propose<TResponse>(request, header, term, turn: null, window: null, out var answer);
+        var error = Propose<TResponse>(request, header, term, turn: null, window: null, reservedBytes: 0, out var answer);
         return error == KvError.None ? answer : Task.FromResult<Outcome<TResponse>>(error);
     }
 
     private KvError Propose<TResponse>(
-        InternalRaftRequest request, RequestHeader header, ulong term, Turn? turn, IProposalWindow? window, out Task<Outcome<TResponse>> answer)
+        InternalRaftRequest request, RequestHeader header, ulong term, Turn? turn, IProposalWindow? window, long reservedBytes,
+        out Task<Outcome<TResponse>> answer)
         where TResponse : class
     {
         header.Id = waiting.NextId().Value;
@@ -103,7 +105,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int max
             return KvError.RequestTooManyRequests;
         }
 
-        var proposal = new Proposal<TResponse>(request, MonotonicTime.Now(clock), encoded) { RequiredTerm = term, Turn = turn };
+        var proposal = new Proposal<TResponse>(request, MonotonicTime.Now(clock), encoded) { RequiredTerm = term, Turn = turn, ReservedBytes = reservedBytes };
         // A takeover step may contain the largest request that the other etcd accepted, plus the changes before it.
         var maxBytes = request.BodyCase == InternalRaftRequest.BodyOneofCase.Takeover ? RequestValidation.MaxMessageBytes(maxRequestBytes) : maxRequestBytes;
         answer = proposal.Answered;

@@ -42,9 +42,8 @@ internal sealed class TxnResponseLimit
     /// <summary>Whether the response may exceed a size. Reads no values, and visits keys only if the store is large enough for that size.</summary>
     public static bool IsTooMuch(MvccRoot state, TxnRequest request, long maxBytes)
     {
-        var counts = default(Counts);
-        counts.Add(request);
-        if (counts.Keys <= FewKeys)
+        var counts = TxnShape.Of(request);
+        if (counts.Lists == 0 || (counts.Lists <= FewKeys && counts.Ranges == 0))
         {
             return false;
         }
@@ -116,36 +115,4 @@ internal sealed class TxnResponseLimit
 
     private long MeasurePuts(KeyRange range, bool keysOnly) =>
         _puts.Where(put => range.Contains(put.Key.Span)).Sum(put => (long)OverheadBytes + put.Key.Length + (keysOnly ? 0 : put.Value.Length));
-
-    /// <summary>Sums over both branches of a transaction, from the request alone.</summary>
-    private struct Counts
-    {
-        public long Operations;
-        public long Lists;                                     // operations that return keys
-        public long Keys;                                      // the most that they can return
-
-        public void Add(TxnRequest txn)
-        {
-            Add(txn.Success);
-            Add(txn.Failure);
-        }
-
-        private void Add(RepeatedField<RequestOp> ops)
-        {
-            Operations += ops.Count;
-            for (var i = 0; i < ops.Count; i++)                // an enumerator would be allocated
-            {
-                if (ops[i].RequestTxn is { } nested)
-                {
-                    Add(nested);
-                }
-                else if (QueryOf(ops[i]) is { } query)
-                {
-                    var limit = query.Limit is > 0 and < int.MaxValue ? query.Limit : int.MaxValue;
-                    Keys += query.Keys.IsSingle ? 1 : limit;
-                    Lists++;
-                }
-            }
-        }
-    }
 }

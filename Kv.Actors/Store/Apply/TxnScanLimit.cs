@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Google.Protobuf.Collections;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -24,18 +23,17 @@ internal static class TxnScanLimit
     /// <summary>Whether a transaction scans too many keys. Stops counting at the limit.</summary>
     public static bool IsTooMuch(IKvReader state, TxnRequest request)
     {
-        if (CountRanges(request) <= AllowedRanges)
+        var shape = TxnShape.Of(request);
+        if (shape.Ranges <= AllowedRanges)
         {
             return false;
         }
 
-        var (ranges, puts) = (new List<RangeQuery>(), 0L);
-        Collect(request, ranges, ref puts);
         var live = state.Range(new RangeQuery(KeyRange.All) { CountOnly = true }).Value!.Count;
         var (sum, widest) = (0L, 0L);
-        foreach (var range in ranges)
+        foreach (var range in RangesOf(request))
         {
-            var read = state.CountReads(range) + puts;         // a range also sees what the transaction put before it
+            var read = state.CountReads(range) + shape.Puts;   // a range also sees what the transaction put before it
             (sum, widest) = (sum + read, Math.Max(widest, read));
             if (sum > Math.Max(AllowedKeys, Math.Max(AllowedRanges * widest, 2 * live)))
             {
@@ -46,66 +44,18 @@ internal static class TxnScanLimit
         return false;
     }
 
-    private static int CountRanges(TxnRequest request)
+    /// <summary>The order is part of the result, because the widest range so far decides.</summary>
+    private static IEnumerable<RangeQuery> RangesOf(TxnRequest request) =>
+        request.Compare.SelectMany(static compare => RangesOf(compare.Key, compare.RangeEnd))
+            .Concat(request.Success.Concat(request.Failure).SelectMany(RangesOf));
+
+    private static IEnumerable<RangeQuery> RangesOf(RequestOp op) => op switch
     {
-        var count = CountRanges(request.Success) + CountRanges(request.Failure);
-        foreach (var compare in request.Compare)
-        {
-            count += compare.RangeEnd.IsEmpty ? 0 : 1;
-        }
+        { RequestRange: { RangeEnd.IsEmpty: false } range } => [KvMapper.QueryOf(range)],
+        { RequestDeleteRange: { } delete } => RangesOf(delete.Key, delete.RangeEnd),
+        { RequestTxn: { } nested } => RangesOf(nested),
+        _ => [],
+    };
 
-        return count;
-    }
-
-    private static int CountRanges(RepeatedField<RequestOp> ops)
-    {
-        var count = 0;
-        foreach (var op in ops)
-        {
-            count += op.RequestCase switch
-            {
-                RequestOp.RequestOneofCase.RequestRange => op.RequestRange.RangeEnd.IsEmpty ? 0 : 1,
-                RequestOp.RequestOneofCase.RequestDeleteRange => op.RequestDeleteRange.RangeEnd.IsEmpty ? 0 : 1,
-                RequestOp.RequestOneofCase.RequestTxn => CountRanges(op.RequestTxn),
-                _ => 0,
-            };
-        }
-
-        return count;
-    }
-
-    private static void Collect(TxnRequest request, List<RangeQuery> ranges, ref long puts)
-    {
-        foreach (var compare in request.Compare)
-        {
-            Add(compare.Key, compare.RangeEnd);
-        }
-
-        foreach (var op in request.Success.Concat(request.Failure))
-        {
-            switch (op.RequestCase)
-            {
-                case RequestOp.RequestOneofCase.RequestRange when !op.RequestRange.RangeEnd.IsEmpty:
-                    ranges.Add(KvMapper.QueryOf(op.RequestRange));
-                    break;
-                case RequestOp.RequestOneofCase.RequestDeleteRange:
-                    Add(op.RequestDeleteRange.Key, op.RequestDeleteRange.RangeEnd);
-                    break;
-                case RequestOp.RequestOneofCase.RequestPut:
-                    puts++;
-                    break;
-                case RequestOp.RequestOneofCase.RequestTxn:
-                    Collect(op.RequestTxn, ranges, ref puts);
-                    break;
-            }
-        }
-
-        void Add(ByteString key, ByteString rangeEnd)
-        {
-            if (!rangeEnd.IsEmpty)
-            {
-                ranges.Add(new RangeQuery(KvMapper.RangeOf(key, rangeEnd)));
-            }
-        }
-    }
+    private static IEnumerable<RangeQuery> RangesOf(ByteString key, ByteString end) => end.IsEmpty ? [] : [new RangeQuery(KvMapper.RangeOf(key, end))];
 }

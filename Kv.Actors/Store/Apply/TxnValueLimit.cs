@@ -19,9 +19,14 @@ internal static class TxnValueLimit
     /// </summary>
     public static bool IsTooMuch(IKvReader state, TxnRequest request)
     {
-        List<Compare>? compares = null;
-        Collect(request, ref compares);
-        if (compares is null || TxnScanLimit.IsTooMuch(state, request))
+        if (TxnShape.Of(request).Ranges == 0)
+        {
+            return false;
+        }
+
+        var all = TxnShape.WithNested(request).SelectMany(static txn => txn.Compare);
+        var compares = all.Where(static compare => compare is { Target: Compare.Types.CompareTarget.Value, RangeEnd.IsEmpty: false }).ToList();
+        if (compares.Count == 0 || TxnScanLimit.IsTooMuch(state, request))
         {
             return false;                                  // a transaction that scans too many keys is refused on apply
         }
@@ -38,30 +43,5 @@ internal static class TxnValueLimit
         }
 
         return false;
-    }
-
-    private static void Collect(TxnRequest request, ref List<Compare>? compares)
-    {
-        foreach (var compare in request.Compare)
-        {
-            if (compare.Target == Compare.Types.CompareTarget.Value && !compare.RangeEnd.IsEmpty)
-            {
-                (compares ??= []).Add(compare);
-            }
-        }
-
-        CollectNested(request.Success, ref compares);
-        CollectNested(request.Failure, ref compares);
-    }
-
-    private static void CollectNested(IEnumerable<RequestOp> ops, ref List<Compare>? compares)
-    {
-        foreach (var op in ops)
-        {
-            if (op.RequestCase == RequestOp.RequestOneofCase.RequestTxn)
-            {
-                Collect(op.RequestTxn, ref compares);
-            }
-        }
     }
 }

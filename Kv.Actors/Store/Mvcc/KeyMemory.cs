@@ -18,6 +18,9 @@ internal static class KeyMemory
     /// <summary>The most that deleting a key adds until the next compaction.</summary>
     public const int DeletionBytes = VersionBytes + ObjectBytes + ListBytes;
 
+    /// <summary>The most that a put adds: a key with a lease. The size of the request bounds longer keys.</summary>
+    public const int PutBytes = 248;
+
     /// <summary>As for a key, half of the most that a lease needs: 300 bytes on the leader, and 60 more during a checkpoint.</summary>
     public const int LeaseBytes = 180;
 

@@ -14,6 +14,9 @@ internal static class RangeReader
     /// <summary>About how many updates in the history are skipped in the time in which a scan visits one key.</summary>
     private const int UpdatesPerKey = 16;
 
+    /// <summary>A key at an old revision takes an object, and three references while its array doubles.</summary>
+    private const int OldKeyBytes = KeyMemory.ObjectBytes + (3 * sizeof(long));
+
     /// <summary>Executes a query. <paramref name="history"/> has the tree's changes.</summary>
     internal static Outcome<RangeResult> Read(KeyNode root, long current, long compact, in RangeQuery query, in History history)
     {
@@ -76,7 +79,27 @@ internal static class RangeReader
         }
 
         var more = query.Limit > 0 && length > query.Limit;
-        return new RangeResult(kvs, more ? (int)query.Limit : length, count, more, current);
+        length = more ? (int)query.Limit : length;
+        if (kvs.Length > 2 * (length + 256))
+        {
+            LargeArrays.Resize(ref kvs, length);               // a slow client keeps the array, and is charged for its keys
+        }
+
+        return new RangeResult(kvs, length, count, more, current);
+    }
+
+    /// <summary>Returns the most memory that <see cref="Read"/> takes beyond a reference to each live key. It visits no key.</summary>
+    /// <param name="live">The number of keys that are live in the range now.</param>
+    internal static long ScratchBytesOf(in RangeQuery query, long live, long current, in History history)
+    {
+        var isOld = query.Revision > 0 && query.Revision < current;
+        var keys = isOld ? live + history.EstimateCreationsAndDeletions(history.IndexOf(query.Revision + 1)) : live;
+        if (query is { Limit: > 0, HasBounds: false, IsNaturalOrder: true })
+        {
+            keys = Math.Min(keys, query.Limit);
+        }
+
+        return (isOld ? keys * OldKeyBytes : 0) + (query.Target == RangeTarget.Value ? ValueOrder.BytesFor(keys, MemoryBudget.OfProcess.LogBytes) : 0);
     }
 
     /// <summary>Finds the first live key of a range, in the root's newest state, that passes a test.</summary>
@@ -198,7 +221,7 @@ internal static class RangeReader
     {
         var count = CountLive(root, query.Keys);
         var take = query.Limit > 0 ? Math.Min(query.Limit, count) : count;
-        var kvs = new KeyVersion[take];
+        var kvs = LargeArrays.Of<KeyVersion>(take);
         var length = 0;
         if (take > 0)
         {
@@ -241,7 +264,7 @@ internal static class RangeReader
 
     private static (KeyVersion[] Kvs, int Length) TakeAt(KeyNode root, KeyRange range, long revision, long want, in History history)
     {
-        var kvs = new KeyVersion[16];
+        var kvs = LargeArrays.Of<KeyVersion>(Math.Min(want, CountLive(root, range) + 16));      // most revisions that are read are recent
         var length = 0;
         var cursor = new KeyCursor(root, range);
         while (length < want && cursor.MoveNext())
@@ -253,7 +276,7 @@ internal static class RangeReader
 
             if (length == kvs.Length)
             {
-                Array.Resize(ref kvs, length * 2);
+                LargeArrays.Resize(ref kvs, length * 2);
             }
 
             kvs[length++] = version;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Kv.Actors.Model;
 using Kv.Persistence.GarbageCollection;
 
@@ -22,6 +23,9 @@ internal static class ValueOrder
 
     /// <summary>Longer windows would rarely prevent a tie, and copying them takes time.</summary>
     private const int MaxWindowBytes = 128;
+
+    /// <summary>Returns the memory of a sort, without the two values that it compares.</summary>
+    public static long BytesFor(long keys, long maxBytes) => (keys * Unsafe.SizeOf<Entry>()) + Math.Min(keys * MaxWindowBytes, maxBytes);
 
     /// <summary>Sorts.</summary>
     /// <param name="kvs">The versions.</param>

@@ -1,10 +1,18 @@
 namespace Kv.Gateway.Diagnosis.Findings;
 
-/// <summary>Finds members whose settings or releases differ.</summary>
+/// <summary>Finds members whose settings or releases differ, or whose memory limit has changed.</summary>
 internal static class SettingRules
 {
     public static IEnumerable<Finding> Find(ClusterFacts cluster) =>
-        cluster.Members.SelectMany(member => new[] { OtherSettings(cluster, member), OlderRelease(cluster, member) }).OfType<Finding>();
+        cluster.Members.SelectMany(member => new[] { OtherSettings(cluster, member), OlderRelease(cluster, member), ChangedMemory(member) }).OfType<Finding>();
+
+    private static Finding? ChangedMemory(MemberFacts member)
+    {
+        static string Format(long bytes) => bytes > 0 ? ByteSize.Format(bytes) : "none";
+        var (before, now) = (member.Health.MemoryLimitAtStart, member.Health.MemoryLimit);
+        var summary = $"The memory limit of {member.Name} has changed from {Format(before)} to {Format(now)}.";
+        return before == now ? null : member.Warn("memory-limit-changed", now, summary, "Restart it: until then, it plans with the old limit.");
+    }
 
     private static Finding? OtherSettings(ClusterFacts cluster, MemberFacts member)
     {

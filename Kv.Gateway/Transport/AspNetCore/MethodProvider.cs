@@ -53,7 +53,7 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
                 var bytes = (request as IMessage)?.CalculateSize() ?? 0;
                 var fits = bytes <= ResponseMemory.StreamBytes || memory.HasRoomFor(bytes);
                 var heldBytes = fits && bytes > ResponseMemory.StreamBytes ? bytes : 0;
-                memory.HoldRunning(heldBytes);
+                memory.Hold(heldBytes, HeldFor.Running);
                 try
                 {
                     if (!fits || (memory.IsBehind && !await memory.WaitAsync(context.CancellationToken).ConfigureAwait(false)))
@@ -68,7 +68,7 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
                 }
                 finally
                 {
-                    memory.HoldRunning(-heldBytes);
+                    memory.Hold(-heldBytes, HeldFor.Running);
                 }
             });
         }

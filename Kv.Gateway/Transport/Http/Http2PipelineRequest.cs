@@ -116,7 +116,7 @@ internal sealed class Http2PipelineRequest
     /// <summary>Serves the request off the connection's reading thread.</summary>
     public void Begin(RequestHead head, RequestDelegate pipeline, ILogger log)
     {
-        Connection.Memory.HoldHead(_headBytes = head.HeldBytes);
+        Connection.Memory.Hold(_headBytes = head.HeldBytes, HeldFor.Head);
         _isHead = head.Method.SequenceEqual("HEAD"u8);
         var features = new FeatureCollection(Connection.Context.Features);
         features.Set<IHttpRequestFeature>(RequestOf(head));
@@ -247,7 +247,7 @@ internal sealed class Http2PipelineRequest
             _body.Dispose();
         }
 
-        Connection.Memory.HoldHead(-_headBytes);
+        Connection.Memory.Hold(-_headBytes, HeldFor.Head);
         Output.ReleaseRequest();
     }
 

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 
 namespace Kv.Gateway.Http2;
 
@@ -17,14 +18,13 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     /// <summary>The same beyond one and a half times the excess, which thousands of connections reach within their shares.</summary>
     private const int LastShare = 8 * 1024;
 
-    private bool _isEvicted;
-    private long _takenAtCheck = -1;                           // _taken at the previous check, if memory was very short then
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
+
+    private readonly long[] _parts = new long[(int)HeldFor.Queued + 1];
     private long _held;
-    private long _heads;                                       // part of _held that the client cannot reduce by reading
-    private long _backlog;                                     // part of _held without uploads, running requests and queued input
-    private long _uploads;                                     // part of _held for admitted uploads
-    private long _running;                                     // part of _held for other requests that are complete
+    private bool _isEvicted;
     private long _taken;                                       // bytes of delayed responses that were read, and of requests that ended
+    private long _takenAtCheck = -1;                           // _taken at the previous check, if memory was very short then
     private long _takenBefore;                                 // _taken when the client had last read enough, or held little
     private long? _progressed;                                 // timestamp of that moment; null while the client holds little
 
@@ -32,26 +32,22 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     public static ConnectionAbortedException Stall =>
         new($"the client read almost nothing for {ResponseMemory.MaxStall.TotalSeconds:0} s while memory is short");
 
+    public ResponseMemory All => all;
+
     /// <summary>Whether the client has so much unread or unfinished data that further responses must wait.</summary>
     /// <remarks>Requests in progress do not count, because they would wait for their own memory.</remarks>
-    public bool IsBehind => !MayHold(Volatile.Read(ref _backlog));
+    public bool IsBehind => !MayHold(BytesOf(HeldFor.Response) + BytesOf(HeldFor.Request) + BytesOf(HeldFor.Head));
 
     /// <summary>Whether the client's next requests should not be read until some of its running requests have ended.</summary>
-    public bool IsBusy => Volatile.Read(ref _running) > LeastShare && !HasRoomFor(0) && !IsBehind;
-
-    /// <summary>The present limit of all connections together.</summary>
-    public long SharedLimit => all.Limit;
-
-    /// <inheritdoc cref="ResponseMemory.Excess"/>
-    public long SharedExcess => all.Excess;
-
-    public bool HasUploads => Volatile.Read(ref _uploads) > 0;
+    public bool IsBusy => BytesOf(HeldFor.Running) > LeastShare && !HasRoomFor(0) && !IsBehind;
 
     /// <summary>Whether the other connections hold half of <see cref="ResponseMemory.Excess"/> beyond the limit.</summary>
-    public bool IsVeryShort => all.AboveLimit - Volatile.Read(ref _held) >= all.Excess / 2;
+    public bool IsVeryShort => OthersAboveLimit >= all.Excess / 2;
 
     /// <summary>Whether the connection is about to be closed. On a busy member that takes a moment, in which nothing more should be buffered.</summary>
     public bool IsEvicted => Volatile.Read(ref _isEvicted);
+
+    private long OthersAboveLimit => all.Held - Volatile.Read(ref _held) - all.Limit;
 
     /// <summary>Returns the feature of a connection, and adds it if there is none.</summary>
     public static ClientMemory Of(ConnectionContext connection, ResponseMemory all, TimeProvider clock)
@@ -61,22 +57,56 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
         return memory;
     }
 
+    /// <summary>Waits until a condition ends; false after <see cref="ResponseMemory.WaitTimeout"/>.</summary>
+    public static async Task<bool> WaitWhileAsync(Func<bool> isBehind, TimeProvider clock)
+    {
+        var began = clock.GetTimestamp();
+        while (isBehind())
+        {
+            if (clock.GetElapsedTime(began) >= ResponseMemory.WaitTimeout)
+            {
+                return false;
+            }
+
+            await Task.Delay(_pause, clock).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    /// <summary>Lets Kestrel's timer close the connection when it stalls. <see cref="Http2Connection"/> has its own timer.</summary>
+    public ClientMemory CloseOnStall()
+    {
+        connection?.Features.Get<IConnectionHeartbeatFeature>()?.OnHeartbeat(static state => ((ClientMemory)state).CloseIfStalled(), this);
+        return this;
+    }
+
+    public long BytesOf(HeldFor use) => Volatile.Read(ref _parts[(int)use]);
+
     /// <summary>Whether a response of this size may be held for the client.</summary>
     public bool HasRoomFor(long bytes) => MayHold(Volatile.Read(ref _held) + bytes);
 
-    /// <summary>Waits until the client is no longer behind or has disconnected, for at most <see cref="ResponseMemory.WaitTimeout"/>.</summary>
-    /// <returns>False if the wait timed out.</returns>
-    public Task<bool> WaitAsync(CancellationToken gone) => ResponseMemory.WaitAsync(() => IsBehind && !gone.IsCancellationRequested, clock);
+    /// <summary>Waits until the client is no longer behind or has disconnected.</summary>
+    public Task<bool> WaitAsync(CancellationToken gone) => WaitWhileAsync(() => IsBehind && !gone.IsCancellationRequested, clock);
 
     /// <summary>Waits in the same way until <see cref="HasRoomFor"/> is true.</summary>
-    public Task<bool> WaitForRoomAsync(long bytes, CancellationToken gone) =>
-        ResponseMemory.WaitAsync(() => !HasRoomFor(bytes) && !gone.IsCancellationRequested, clock);
+    public Task<bool> WaitForRoomAsync(long bytes, CancellationToken gone) => WaitWhileAsync(() => !HasRoomFor(bytes) && !gone.IsCancellationRequested, clock);
 
-    /// <summary>Accounts for memory that responses hold; a negative number releases it.</summary>
-    public void Hold(long bytes)
+    /// <summary>Accounts for memory; a negative number releases it.</summary>
+    /// <remarks>The end of a request counts as progress, so a client with large requests and small responses is not taken for stalled.</remarks>
+    public void Hold(long bytes, HeldFor use = HeldFor.Response)
     {
-        Interlocked.Add(ref _backlog, bytes);
-        Count(bytes);
+        Interlocked.Add(ref _parts[(int)use], bytes);
+        var held = Interlocked.Add(ref _held, bytes);
+        all.Hold(bytes);
+        if (bytes < 0 && use is (HeldFor.Request or HeldFor.Upload or HeldFor.Running))
+        {
+            Take(-bytes);
+        }
+        else if (bytes > 0 && held > LastShare && OthersAboveLimit >= all.Excess * (held > LeastShare ? 1 : 1.5))
+        {
+            Evict();
+        }
     }
 
     /// <inheritdoc cref="UploadQueue.TryAdd"/>
@@ -86,51 +116,18 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     public void PassSlowUploads() => all.Uploads.PassSlow(clock);
 
     /// <summary>Reports that a request of this client was refused for lack of memory.</summary>
-    public void ReportRefusal() => all.Refused?.Invoke(connection?.RemoteEndPoint);
-
-    /// <summary>Accounts for an admitted upload; a negative number releases it.</summary>
-    public void HoldUpload(long bytes) => HoldPart(ref _uploads, bytes);
-
-    /// <summary>Accounts for a complete request until its call ends; a negative number releases it.</summary>
-    public void HoldRunning(long bytes) => HoldPart(ref _running, bytes);
-
-    /// <summary>Accounts for input that waits for this server, which is not the client's fault; a negative number releases it.</summary>
-    public void HoldQueued(long bytes)
-    {
-        Interlocked.Add(ref _heads, bytes);
-        Count(bytes);
-    }
-
-    /// <summary>
-    /// Accounts for memory that requests hold; a negative number releases it. A release counts as progress, so a client with large requests and small responses
-    /// is not taken for stalled.
-    /// </summary>
-    public void HoldRequest(long bytes)
-    {
-        Hold(bytes);
-        if (bytes < 0)
-        {
-            Take(-bytes);
-        }
-    }
-
-    /// <summary>
-    /// Accounts for the headers of an open request; a negative number releases them. Stall detection ignores them, because a stream may be open for days.
-    /// </summary>
-    public void HoldHead(long bytes)
-    {
-        Interlocked.Add(ref _heads, bytes);
-        Hold(bytes);
-    }
+    public void ReportRefusal() => all.ReportRefusal(connection?.RemoteEndPoint);
 
     /// <summary>Records progress: the client has read bytes of delayed responses. Bytes of cancelled responses do not count.</summary>
     public void Take(long bytes) => Interlocked.Add(ref _taken, bytes);
 
     /// <summary>Whether memory is short and the client holds much of it, but has read almost nothing for a long time. Call it about once a second.</summary>
+    /// <remarks>Headers do not count, because a stream may be open for days. Queued input is not the client's fault.</remarks>
     public bool HasStalled()
     {
         PassSlowUploads();
-        var (held, taken) = (Volatile.Read(ref _held) - Volatile.Read(ref _heads), Volatile.Read(ref _taken));
+        var held = Volatile.Read(ref _held) - BytesOf(HeldFor.Head) - BytesOf(HeldFor.Queued);
+        var taken = Volatile.Read(ref _taken);
         var isVeryShort = held > LeastShare && IsVeryShort;
         if (isVeryShort && taken == _takenAtCheck)
         {
@@ -146,7 +143,8 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
 
         if (_progressed is not { } progressed || taken - _takenBefore >= Math.Max(ResponseMemory.Share, held / LeastPart))
         {
-            (_takenBefore, _progressed) = (taken, clock.GetTimestamp());
+            _takenBefore = taken;
+            _progressed = clock.GetTimestamp();
             return false;
         }
 
@@ -161,7 +159,7 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
             return;
         }
 
-        all.Evicted?.Invoke(connection.RemoteEndPoint);
+        all.ReportEviction(connection.RemoteEndPoint);
 
         // The caller may hold the connection's lock, and Kestrel may run the pending read's continuation inside Abort.
         ThreadPool.UnsafeQueueUserWorkItem(static evicted => evicted.Abort(), connection, preferLocal: true);
@@ -169,29 +167,11 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
 
     private bool MayHold(long bytes) => bytes <= LeastShare || !all.IsFull || (bytes <= ResponseMemory.Share && !IsVeryShort);
 
-    private void HoldPart(ref long part, long bytes)
+    private void CloseIfStalled()
     {
-        Interlocked.Add(ref part, bytes);
-        Count(bytes);
-        if (bytes < 0)
+        if (HasStalled())
         {
-            Take(-bytes);
-        }
-    }
-
-    private void Count(long bytes)
-    {
-        var held = Interlocked.Add(ref _held, bytes);
-        all.Hold(bytes);
-        if (bytes <= 0 || held <= LastShare)
-        {
-            return;
-        }
-
-        var othersAboveLimit = all.AboveLimit - held;
-        if (othersAboveLimit >= all.Excess && (held > LeastShare || othersAboveLimit - all.Excess >= all.Excess / 2))
-        {
-            Evict();
+            connection?.Abort(Stall);
         }
     }
 }

@@ -109,7 +109,7 @@ internal sealed class HeaderBlockReader(ClientMemory memory, byte[][] knownField
             return;
         }
 
-        memory.HoldRequest(_partialField.Length - _partialHeld);
+        memory.Hold(_partialField.Length - _partialHeld, HeldFor.Request);
         _partialHeld = _partialField.Length;
         if (_partialHeld > ResponseMemory.Share && memory.IsBehind)
         {

@@ -33,7 +33,7 @@ internal sealed class UploadQueue(ResponseMemory memory)
 
             var upload = new Upload(this, client, bytes);
             upload.Node = _waiting.AddLast(upload);
-            client.HoldQueued(Upload.FirstBytes);
+            client.Hold(Upload.FirstBytes, HeldFor.Queued);
             AdmitWaiting();
             return upload;
         }
@@ -53,14 +53,14 @@ internal sealed class UploadQueue(ResponseMemory memory)
             if (node.List == _waiting)
             {
                 _waiting.Remove(node);
-                upload.Client.HoldQueued(-Upload.FirstBytes);
+                upload.Client.Hold(-Upload.FirstBytes, HeldFor.Queued);
                 upload.Resume();
                 return;
             }
 
             _admittedBytes -= node.List == _admitted ? upload.Bytes : 0;
             node.List!.Remove(node);
-            upload.Client.HoldUpload(-upload.Bytes);
+            upload.Client.Hold(-upload.Bytes, HeldFor.Upload);
             AdmitWaiting();
         }
     }
@@ -95,7 +95,7 @@ internal sealed class UploadQueue(ResponseMemory memory)
     /// <summary>One upload always has room, so that requests make progress whatever holds the memory.</summary>
     private bool HasRoomFor(ClientMemory client)
     {
-        var eighths = client.HasUploads ? 2 : 3;
+        var eighths = client.BytesOf(HeldFor.Upload) > 0 ? 2 : 3;
         return _admitted.Count == 0 || (_admittedBytes < memory.Limit / 8 * eighths && !memory.IsFull);
     }
 
@@ -119,8 +119,8 @@ internal sealed class UploadQueue(ResponseMemory memory)
         _admitted.AddLast(node);
         _admittedBytes += upload.Bytes;
         _stuckSince = null;
-        upload.Client.HoldQueued(-Upload.FirstBytes);
-        upload.Client.HoldUpload(upload.Bytes);
+        upload.Client.Hold(-Upload.FirstBytes, HeldFor.Queued);
+        upload.Client.Hold(upload.Bytes, HeldFor.Upload);
         upload.Resume();
     }
 }

@@ -10,9 +10,6 @@ internal sealed class ApplicationMemory(ResponseMemory all, TimeProvider clock)
 {
     private readonly Lock _gate = new();
 
-    /// <summary>The middleware of the member's own listeners, with nothing after it.</summary>
-    private readonly ConnectionDelegate _attach = Http1Memory.Use(static _ => Task.CompletedTask, all, clock);
-
     /// <summary>Adds the feature to a request. Only Kestrel exposes its connections, so on other web servers each request counts as one.</summary>
     public void AddTo(IFeatureCollection request)
     {
@@ -24,14 +21,7 @@ internal sealed class ApplicationMemory(ResponseMemory all, TimeProvider clock)
 
     private ClientMemory Of(ConnectionContext connection)
     {
-        lock (_gate)
-        {
-            if (connection.Features.Get<ClientMemory>() is null)
-            {
-                _ = _attach(connection);
-            }
-
-            return connection.Features.GetRequiredFeature<ClientMemory>();
-        }
+        using var locked = _gate.EnterScope();
+        return connection.Features.Get<ClientMemory>() ?? ClientMemory.Of(connection, all, clock).CloseOnStall();
     }
 }

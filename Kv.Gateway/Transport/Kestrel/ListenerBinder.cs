@@ -75,7 +75,11 @@ internal sealed class ListenerBinder(
             listen.Use(next => ProtocolSniffer.Use(next, serveHttp2(next), clock));
         }
 
-        listen.Use(next => Http1Memory.Use(next, memory, clock));
+        listen.Use(next => connection =>
+        {
+            ClientMemory.Of(connection, memory, clock).CloseOnStall();
+            return next(connection);
+        });
         if (Http1ReadAheadBytes is { } bytes)
         {
             listen.Use(next => Http1ReadAhead.Use(next, bytes));

@@ -91,7 +91,7 @@ internal sealed class SocketBuffers(Socket socket, ClientMemory client, MemoryAc
 
         _inputBytes = inputBytes;
         _outputBytes = outputBytes;
-        client.HoldQueued(inputGrowth);
+        client.Hold(inputGrowth, HeldFor.Queued);
         client.Hold(outputGrowth);
         account.AddSocketBytes(inputGrowth + outputGrowth);
     }

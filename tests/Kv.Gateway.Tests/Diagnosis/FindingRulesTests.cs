@@ -63,6 +63,7 @@ public sealed partial class FindingRulesTests
         ["a takeover"] = ("takeover", Uploading(new() { Error = "it begins later" }) with { IsTakingOver = true }),
         ["refused requests"] = ("overload", With(new() { Metrics = { ["kvactors_limit_refusals_total"] = 1 } })),
         ["the store's reserve"] = ("", Using("memory", 85)),
+        ["a resized container"] = ("memory-limit-changed", Reporting(new() { Health = new() { MemoryLimitAtStart = 512 << 20, MemoryLimit = 256 << 20 } })),
         ["an older release"] = ("release-older", Reporting(new() { Version = "0.9.0" })),
         ["another patch"] = ("", Reporting(new() { Version = "0.10.1-rc.1" })),
         ["other settings"] = ("settings-differ", With(new() { Settings = { ["--max-txn-ops"] = "9" } })),

@@ -32,6 +32,26 @@ public sealed class ControlGroupTests : IDisposable
     public void The_heap_fits_into_the_lower_of_both_limits(long heapMiB, long? highMiB, bool hasCompiler, long expectedMiB) =>
         Assert.Equal(expectedMiB << 20, HeapLimit.Choose(heapMiB << 20, highMiB << 20, hasCompiler));
 
+    [Theory]
+    [InlineData("0::/slice/unit", "", "memory.max", "anon 700\nfile 9000\nshmem 30\nanon_thp 5")]
+    [InlineData("0::/\n4:memory:/slice/unit", "memory", "memory.limit_in_bytes", "cache 9000\nrss 700\nrss_huge 5\nshmem 30\ntotal_rss 700")]
+    public void A_group_with_its_own_limit_reports_the_memory_that_cannot_be_reclaimed(string membership, string controller, string limit, string statistics)
+    {
+        var slice = $"sys/fs/cgroup/{controller}/slice";
+        Write("proc/self", "cgroup", membership);
+        Write(slice, limit, "9223372036854771712");
+        Write($"{slice}/unit", "memory.stat", statistics);
+        Assert.Null(ControlGroup.OpenIfLimited(_root));
+
+        Write($"{slice}/unit", limit, "1000");
+        using var group = ControlGroup.OpenIfLimited(_root);
+        Assert.Equal((730, 1000), (group?.ReadUsedBytes(), ControlGroup.ReadLimit(_root)));
+
+        Write(slice, limit, "900");
+        Assert.Null(ControlGroup.OpenIfLimited(_root));
+        Assert.Equal(900, ControlGroup.ReadLimit(_root));
+    }
+
     private void Write(string folder, string name, string line)
     {
         Directory.CreateDirectory(Path.Combine(_root, folder));

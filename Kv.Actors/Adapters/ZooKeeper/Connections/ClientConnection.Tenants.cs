@@ -58,11 +58,11 @@ internal sealed partial class ClientConnection
         }
     }
 
-    private Demand DemandOf(List<ClientRequest> writes)
-    {
-        var operations = writes.Sum(static write => write.Type == OpCode.Multi ? 1 + (write.Frame.Length / MultiOperationBytes) : 1);
-        return new Demand(FirstKeyOf(writes[0]), Puts: operations, Bytes: writes.Sum(static write => write.Frame.Length));
-    }
+    private static int OperationsOf(List<ClientRequest> writes) =>
+        writes.Sum(static write => write.Type == OpCode.Multi ? 1 + (write.Frame.Length / MultiOperationBytes) : 1);
+
+    private Demand DemandOf(List<ClientRequest> writes) =>
+        new(FirstKeyOf(writes[0]), Puts: OperationsOf(writes), Bytes: writes.Sum(static write => write.Frame.Length));
 
     /// <summary>Looks the user up again, because the client may have logged in, or the user may have been added or deleted.</summary>
     private void UpdateUser()

@@ -69,7 +69,7 @@ internal sealed partial class ClientConnection
         var time = _services.Store.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         var entry = TreeEntries.Writes(Session!, time, Identities, frames);
         Hold(entry.Module.Command.Length);                     // a copy of the frames
-        var response = await ReplicateAsync(entry).ConfigureAwait(false);
+        var response = await ReplicateAsync(entry, operations: OperationsOf(batch)).ConfigureAwait(false);
         Hold(-entry.Module.Command.Length);
         await _services.Log.WroteAsync(this, frames, response?.Writes).ConfigureAwait(false);
         if (response?.Refusal != TreeRefusal.None)
@@ -131,11 +131,11 @@ internal sealed partial class ClientConnection
 
     /// <summary>Replicates an entry, and waits until its events are dispatched.</summary>
     /// <returns>Null if it is unknown whether the entry was applied. The connection is then closed.</returns>
-    private async Task<TreeResponse?> ReplicateAsync(InternalRaftRequest entry, LeaseId newSession = default)
+    private async Task<TreeResponse?> ReplicateAsync(InternalRaftRequest entry, LeaseId newSession = default, long operations = 1)
     {
         while (true)
         {
-            var outcome = await _services.ProposeAsync(entry, Requester, newSession).WaitAsync(_services.Store.Stopping).ConfigureAwait(false);
+            var outcome = await _services.ProposeAsync(entry, Requester, newSession, operations).WaitAsync(_services.Store.Stopping).ConfigureAwait(false);
             if (outcome.Ok)
             {
                 await _services.Dispatcher.WaitAsync().ConfigureAwait(false);

@@ -28,6 +28,7 @@ internal sealed record ConnectionServices(StoreClient Store, ZooKeeperSettings S
 
     /// <summary>Replicates an entry of the tree. ACLs apply to it, and etcd's roles do not.</summary>
     /// <param name="session">The session that the entry opens; otherwise none.</param>
-    public Task<Outcome<TreeResponse>> ProposeAsync(InternalRaftRequest entry, Requester requester, LeaseId session = default) =>
-        Store.Gate.WriteAsync<TreeResponse>(new Write(entry, requester, Caller: null, session));
+    /// <param name="operations">The number of its operations. Each may write a node and its parent.</param>
+    public Task<Outcome<TreeResponse>> ProposeAsync(InternalRaftRequest entry, Requester requester, LeaseId session = default, long operations = 1) =>
+        Store.Gate.WriteAsync<TreeResponse>(new Write(entry, requester, Caller: null, session) { ModulePuts = 2 * operations });
 }

@@ -68,5 +68,5 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
     /// <summary>Whether a lack of room is mainly due to this response. A retry would fail too, so it goes on until it is complete or too large.</summary>
     /// <remarks>Beside a full store, the shared limit is below that of one response. The excess covers the difference.</remarks>
     private bool IsLimitedByItself(long bytes, ClientMemory client) =>
-        maxBytes == long.MaxValue ? _held > 0 : _held > client.SharedLimit / 2 && bytes - client.SharedLimit <= client.SharedExcess;
+        maxBytes == long.MaxValue ? _held > 0 : _held > client.All.Limit / 2 && bytes - client.All.Limit <= client.All.Excess;
 }

@@ -52,7 +52,7 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
     {
         var reserved = Upload is { Node: not null } ? Upload.Bytes : 0;
         var uncovered = Math.Max(0, bytes - reserved);
-        memory.HoldRequest(uncovered - _held);
+        memory.Hold(uncovered - _held, HeldFor.Request);
         _held = uncovered;
     }
 

@@ -49,10 +49,10 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
     }
 
     /// <inheritdoc/>
-    public void Hold(long bytes) => memory.HoldRequest(bytes);
+    public void Hold(long bytes) => memory.Hold(bytes, HeldFor.Request);
 
     /// <inheritdoc/>
-    public void HoldRunning(long bytes) => memory.HoldRunning(bytes);
+    public void HoldRunning(long bytes) => memory.Hold(bytes, HeldFor.Running);
 
     /// <inheritdoc/>
     public void Consume(int bytes)

@@ -119,14 +119,14 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
             throw new RpcException(new Status(CallMonitor.BehindCodeFor(node.Memory.Limits), CallMonitor.BehindText));
         }
 
-        memory?.HoldHead(bytes);
+        memory?.Hold(bytes, HeldFor.Head);
         try
         {
             await SendSnapshotAsync(responseStream, context).ConfigureAwait(false);
         }
         finally
         {
-            memory?.HoldHead(-bytes);
+            memory?.Hold(-bytes, HeldFor.Head);
         }
     }
 

@@ -103,10 +103,10 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     public bool IsBehind => Connection.Memory.IsBehind;
 
     /// <inheritdoc/>
-    public void Hold(long bytes) => Connection.Memory.HoldRequest(bytes);
+    public void Hold(long bytes) => Connection.Memory.Hold(bytes, HeldFor.Request);
 
     /// <inheritdoc/>
-    public void HoldRunning(long bytes) => Connection.Memory.HoldRunning(bytes);
+    public void HoldRunning(long bytes) => Connection.Memory.Hold(bytes, HeldFor.Running);
 
     /// <inheritdoc/>
     public bool TryBeginUpload(int bytes)
@@ -212,7 +212,7 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     {
         if (bytes != 0)
         {
-            Connection.Memory.HoldHead(bytes);
+            Connection.Memory.Hold(bytes, HeldFor.Head);
         }
     }
 }

@@ -143,6 +143,7 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
     {
         TRequest request;
         int bytes;
+        var allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
         try
         {
             request = _method.Read(payload, isCompressed, out bytes);
@@ -153,8 +154,10 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
             return;
         }
 
+        // The objects of a transaction with many short operations take several times its size.
+        bytes = (int)Math.Clamp(GC.GetAllocatedBytesForCurrentThread() - allocatedBefore, bytes, int.MaxValue);
         Release();
-        var uncounted = _upload is null ? bytes : bytes - (int)payload.Length;     // a compressed upload has grown
+        var uncounted = _upload is null ? bytes : bytes - (int)payload.Length;
         var isSmall = bytes <= SmallBytes && !isCompressed && _begun is null;
         if (uncounted > 0 && !isSmall)
         {

@@ -47,7 +47,7 @@ internal sealed class UnaryMethod<TRequest, TResponse>(
         /// <summary>Waits for response memory, which is freed when this client or another reads its responses, and then serves the call.</summary>
         private async Task WaitAsync()
         {
-            if (await ResponseMemory.WaitAsync(() => Transport.IsBehind && !IsAborted, _method.Clock).ConfigureAwait(false))
+            if (await ClientMemory.WaitWhileAsync(() => Transport.IsBehind && !IsAborted, _method.Clock).ConfigureAwait(false))
             {
                 Serve();
             }

@@ -103,11 +103,11 @@ public sealed class MemoryAccountTests
     [Fact]
     public void Data_in_transit_may_use_free_memory_and_keeps_its_reserve()
     {
-        Assert.True(_account.TransitBytes > _budget.HeapBytes / 4);
+        Assert.True(_account.MaxTransitBytes > _budget.HeapBytes / 4);
 
         _account.SetStoreBytes(_budget.HeapBytes);
 
-        Assert.Equal(_budget.TransitReserveBytes, _account.TransitBytes);
+        Assert.Equal(_budget.TransitReserveBytes, _account.MaxTransitBytes);
     }
 
     [Fact]

@@ -54,4 +54,17 @@ public sealed class AdmissionRulesTests
         };
         Assert.Equal(isProposed ? null : KvError.TooManyOps, rules.CheckStore<TxnResponse>(machine.Publish(0, 0), request)?.Error);
     }
+
+    [Theory]
+    [InlineData(8, null)]
+    [InlineData(100, KvError.NoSpace)]
+    public void Nested_transactions_may_not_put_far_more_keys_than_fit(int transactions, KvError? expected)
+    {
+        var settings = Akka.Configuration.ConfigurationFactory.ParseString("kv.store.key-memory-bytes = 1MiB").WithFallback(ReferenceConfig.Load());
+        var rules = new AdmissionRules(KvSettings.Read(settings), new NodeId(1));
+        var inner = new TxnRequest { Success = { Enumerable.Range(0, 128).Select(static key => new RequestOp { RequestPut = Put($"{key}", "").Put }) } };
+        var request = new InternalRaftRequest { Txn = new TxnRequest { Success = { Enumerable.Repeat(new RequestOp { RequestTxn = inner }, transactions) } } };
+
+        Assert.Equal(expected, rules.CheckStore<TxnResponse>(new StateMachine(new NodeId(1), 0).Root, request)?.Error);
+    }
 }

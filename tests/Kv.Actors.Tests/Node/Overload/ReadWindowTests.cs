@@ -32,6 +32,21 @@ public sealed class ReadWindowTests
         Assert.Equal(0, _window.Count);
     }
 
+    [Fact]
+    public void Reads_wait_for_the_memory_of_earlier_scans_however_many_slots_there_are()
+    {
+        var account = new MemoryAccount(new MemoryBudget(16 << 20), new ClientLimits());
+        var window = new ReadWindow(slots: 96, _clock, account);
+
+        using var huge = window.TryEnter(ReadWindow.SlotWeight, scanBytes: 2 * account.MaxTransitBytes);
+        Assert.Null(window.TryEnter(ReadWindow.SlotWeight, scanBytes: 1));
+
+        huge!.EndScan();
+        Assert.Equal(0, account.UsedBytes);
+        using var next = window.TryEnter(ReadWindow.SlotWeight, scanBytes: 1);
+        Assert.NotNull(next);
+    }
+
     /// <summary>Regression: 64 clients that had stopped reading took their turns one after the other, and the lists of others timed out.</summary>
     [Fact]
     public void Many_stalled_reads_are_passed_quickly_and_leave_the_window_at_its_size()

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Kv.Actors.Model;
 using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Http2;
+using Kv.Gateway.Tests.Http2;
 using Kv.Gateway.Tests.Services;
 using Kv.Testing.Processes;
 using Xunit;
@@ -78,7 +79,7 @@ public sealed class ConsulLimitsTests
     [Fact]
     public void Responses_that_are_being_built_count_towards_the_limit()
     {
-        var all = new ResponseMemory(static () => 1_000_000);
+        var all = new FakeResponseMemory(static () => 1_000_000);
         using var second = new ResponseBudget(new ClientMemory(all, TimeProvider.System), long.MaxValue);
         using (var first = new ResponseBudget(new ClientMemory(all, TimeProvider.System), long.MaxValue))
         {
@@ -92,7 +93,7 @@ public sealed class ConsulLimitsTests
     [Fact]
     public void Responses_that_grow_side_by_side_share_the_limit()
     {
-        var all = new ResponseMemory(static () => 1_000_000);
+        var all = new FakeResponseMemory(static () => 1_000_000);
         using var first = new ResponseBudget(new ClientMemory(all, TimeProvider.System), 1_000_000);
         using var second = new ResponseBudget(new ClientMemory(all, TimeProvider.System), 1_000_000);
         Assert.True(first.TryGrowTo(300_000) && second.TryGrowTo(300_000) && first.TryGrowTo(700_000));
@@ -106,7 +107,7 @@ public sealed class ConsulLimitsTests
     [InlineData(600_000, 429)]
     public void A_response_above_the_limit_is_too_large_unless_others_hold_most_of_the_memory(int heldByOthers, int status)
     {
-        var all = new ResponseMemory(static () => 1_000_000);
+        var all = new FakeResponseMemory(static () => 1_000_000);
         all.Hold(heldByOthers);
         using var budget = new ResponseBudget(new ClientMemory(all, TimeProvider.System), 1_000_000);
 
@@ -123,7 +124,7 @@ public sealed class ConsulLimitsTests
     public void A_response_reaches_its_own_limit_beside_a_full_store()
     {
         var sizes = new MemoryBudget(HeapBytes: 192 << 20);
-        var all = new ResponseMemory(() => sizes.TransitReserveBytes) { FindExcess = () => sizes.ResponseExcessBytes };
+        var all = new FakeResponseMemory(() => sizes.TransitReserveBytes) { ExcessBytes = sizes.ResponseExcessBytes };
         using var budget = new ResponseBudget(new ClientMemory(all, TimeProvider.System), sizes.ResponseBytes);
 
         Assert.True(budget.TryGrowTo(sizes.TransitReserveBytes));
@@ -135,12 +136,11 @@ public sealed class ConsulLimitsTests
     [Fact]
     public void A_response_does_not_outgrow_the_shared_limit_and_its_excess_and_the_refusal_is_reported()
     {
-        var refusals = 0;
-        var all = new ResponseMemory(static () => 600_000) { FindExcess = static () => 50_000, Refused = _ => refusals++ };
+        var all = new FakeResponseMemory(static () => 600_000) { ExcessBytes = 50_000 };
         using var budget = new ResponseBudget(new ClientMemory(all, TimeProvider.System), 1_000_000);
 
         Assert.Equal((true, false, 429), (budget.TryGrowTo(600_000), budget.TryGrowTo(700_000), budget.Refusal!.Status));
-        Assert.Equal(1, refusals);
+        Assert.Equal(1, all.Refusals);
     }
 
     [Theory]

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
+using Kv.Gateway.Tests.Http2;
 using Kv.Gateway.Tests.Services;
 using Kv.Testing;
 using Microsoft.AspNetCore.Connections;
@@ -20,7 +21,7 @@ public sealed class Http2PipelineRequestTests : IHttp2Application, IAsyncDisposa
     private const int PageBytes = 100_000, MemoryBytes = 500_000;
     private readonly Pipe _toServer = new(new PipeOptions(pauseWriterThreshold: 0)), _toClient = new(new PipeOptions(pauseWriterThreshold: 0));
     private readonly FakeTimeProvider _clock = new();
-    private readonly ResponseMemory _memory = new(static () => MemoryBytes);
+    private readonly FakeResponseMemory _memory = new(static () => MemoryBytes);
     private readonly ConcurrentQueue<string> _served = new();
     private readonly ConcurrentQueue<int> _servingThreads = new();
     private readonly Task _running;

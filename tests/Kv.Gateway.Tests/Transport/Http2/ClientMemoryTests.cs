@@ -11,7 +11,7 @@ public sealed class ClientMemoryTests
     private readonly ClientMemory _client;
     private long _limit = 1_000_000;
 
-    public ClientMemoryTests() => _client = new ClientMemory(new ResponseMemory(() => _limit), _clock);
+    public ClientMemoryTests() => _client = new ClientMemory(new FakeResponseMemory(() => _limit), _clock);
 
     [Theory]
     [InlineData(300_000, true)]                                // a hundredth of it
@@ -32,9 +32,9 @@ public sealed class ClientMemoryTests
     {
         for (var i = 0; i < 100; i++)
         {
-            _client.HoldRequest(1_000_000);
+            _client.Hold(1_000_000, HeldFor.Request);
             Assert.False(HasStalledAfter(20));
-            _client.HoldRequest(-1_000_000);
+            _client.Hold(-1_000_000, HeldFor.Request);
         }
     }
 
@@ -42,11 +42,11 @@ public sealed class ClientMemoryTests
     [Fact]
     public void Headers_of_open_requests_do_not_count_as_unread_data()
     {
-        _client.HoldHead(Held);
+        _client.Hold(Held, HeldFor.Head);
         Assert.False(HasStalledAfter(0));
         Assert.False(HasStalledAfter(3600));
         Assert.True(_client.IsBehind);
-        _client.HoldHead(-Held);
+        _client.Hold(-Held, HeldFor.Head);
         Assert.False(_client.IsBehind);
     }
 

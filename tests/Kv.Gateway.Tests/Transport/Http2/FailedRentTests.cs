@@ -145,7 +145,7 @@ public sealed class FailedRentTests
     {
         using var body = new MemoryStream();
         var http = new DefaultHttpContext { Response = { Body = body } };
-        var sender = new MessageSender(http, new ClientMemory(new ResponseMemory(static () => long.MaxValue), TimeProvider.System));
+        var sender = new MessageSender(http, new ClientMemory(new FakeResponseMemory(static () => long.MaxValue), TimeProvider.System));
         var message = MessageSerializer.Write(TestMessages.Deferred, _bytes);
         try
         {

@@ -39,7 +39,7 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
     /// <param name="maxStreams">Requests that may be open.</param>
     private Http2ConnectionTests(long unreadBytes, long memoryBytes, uint maxStreams = 3)
     {
-        _memory = new ResponseMemory(() => memoryBytes);
+        _memory = new FakeResponseMemory(() => memoryBytes);
         _toClient = new Pipe(new PipeOptions(pauseWriterThreshold: unreadBytes, resumeWriterThreshold: unreadBytes / 2));
         _connection = new DefaultConnectionContext("test", new Duplex(_toServer.Reader, _toClient.Writer), new Duplex(_toClient.Reader, _toServer.Writer));
         _connection.Features.Set<IConnectionLifetimeNotificationFeature>(_closing);
@@ -482,10 +482,10 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
     {
         await SendAsync(_preface);
         await UntilAsync("settings ack");
-        _server.Memory.HoldRunning(600_000);
+        _server.Memory.Hold(600_000, HeldFor.Running);
 
         _heart.Beat(_clock, TimeSpan.FromSeconds(1));
-        _server.Memory.HoldRunning(-600_000);
+        _server.Memory.Hold(-600_000, HeldFor.Running);
         _heart.Beat(_clock, TimeSpan.FromSeconds(1));
         await SendAsync(Frame(Ping, 0, 0, new byte[8]));
         _clock.Advance(TimeSpan.FromSeconds(1));

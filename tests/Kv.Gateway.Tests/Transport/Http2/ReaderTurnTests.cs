@@ -26,7 +26,7 @@ public sealed class ReaderTurnTests : IHttp2Application, IAsyncDisposable
 
     public ReaderTurnTests()
     {
-        var memory = new ResponseMemory(static () => long.MaxValue);
+        var memory = new FakeResponseMemory(static () => long.MaxValue);
         _limits = new Http2ConnectionLimits(uint.MaxValue, TimeSpan.Zero, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, memory)
         {
             BusyReaders = _pool.CreateQueue(),

@@ -16,7 +16,7 @@ public sealed class UploadQueueTests
     private static readonly Method<byte[], byte[]> _method = new(MethodType.Unary, "test.Test", "Call", _bytes, _bytes);
 
     private readonly FakeTimeProvider _clock = new();
-    private readonly ResponseMemory _memory = new(static () => Limit);
+    private readonly FakeResponseMemory _memory = new(static () => Limit);
     private readonly TaskCompletionSource _mayAnswer = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Net;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Kestrel;
+using Kv.Gateway.Tests.Http2;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -18,7 +19,7 @@ public sealed class ApplicationMemoryTests
     public async Task A_request_is_behind_if_an_earlier_one_of_its_connection_holds_the_memory()
     {
         const int Limit = 1_000_000;
-        var connections = new ApplicationMemory(new ResponseMemory(static () => Limit), TimeProvider.System);
+        var connections = new ApplicationMemory(new FakeResponseMemory(static () => Limit), TimeProvider.System);
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0, static listen => listen.Protocols = HttpProtocols.Http2));

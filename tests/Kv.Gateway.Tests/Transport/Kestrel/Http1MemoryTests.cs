@@ -1,5 +1,5 @@
 using Kv.Gateway.Http2;
-using Kv.Gateway.Kestrel;
+using Kv.Gateway.Tests.Http2;
 using Kv.Gateway.Tests.Services;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -18,8 +18,7 @@ public sealed class Http1MemoryTests : IConnectionHeartbeatFeature
     {
         await using var connection = new DefaultConnectionContext("test");
         connection.Features.Set<IConnectionHeartbeatFeature>(this);
-        await Http1Memory.Use(static served => Task.CompletedTask, new ResponseMemory(static () => 500_000), _clock)(connection);
-        connection.Features.Get<ClientMemory>()!.Hold(1_000_000);
+        ClientMemory.Of(connection, new FakeResponseMemory(static () => 500_000), _clock).CloseOnStall().Hold(1_000_000);
         _beat!();
         _clock.Advance(TimeSpan.FromSeconds(29));
         _beat();

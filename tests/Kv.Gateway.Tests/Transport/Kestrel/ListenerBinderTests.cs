@@ -1,9 +1,9 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using Kv.Actors.Model;
-using Kv.Gateway.Http2;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Tests.Config;
+using Kv.Gateway.Tests.Http2;
 using Kv.Gateway.Tests.Services;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -32,7 +32,7 @@ public sealed class ListenerBinderTests
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         var account = new MemoryAccount(new MemoryBudget(1 << 30), new ClientLimits());
-        var responses = new ResponseMemory(static () => 1024);
+        var responses = new FakeResponseMemory(static () => 1024);
         var limit = new ConnectionLimit(() => account, responses, NullLogger.Instance, TimeProvider.System);
         builder.WebHost.ConfigureKestrel(kestrel =>
             new ListenerBinder(kestrel, ClientTls.Open(options, NullLogger.Instance), responses, limit, static next => next)

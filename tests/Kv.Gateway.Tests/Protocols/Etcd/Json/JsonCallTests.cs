@@ -4,6 +4,7 @@ using Kv.Gateway.Http2;
 using Kv.Gateway.Json;
 using Kv.Gateway.Protos.GrpcHealthV1;
 using Kv.Gateway.Services;
+using Kv.Gateway.Tests.Http2;
 using Kv.Gateway.Tests.Services;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -21,7 +22,7 @@ public sealed class JsonCallTests
     private readonly ResponseMemory _memory;
     private long _limit = long.MaxValue;
 
-    public JsonCallTests() => _memory = new ResponseMemory(() => _limit);
+    public JsonCallTests() => _memory = new FakeResponseMemory(() => _limit);
 
     [Fact]
     public async Task An_answered_call_holds_no_memory()

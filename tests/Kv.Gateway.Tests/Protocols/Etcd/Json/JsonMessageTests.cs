@@ -14,6 +14,7 @@ using Kv.Gateway.Json;
 using Kv.Gateway.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.V3Electionpb;
 using Kv.Gateway.Protos.V3Lockpb;
+using Kv.Gateway.Tests.Http2;
 using Kv.Testing;
 using Xunit;
 
@@ -63,7 +64,7 @@ public sealed class JsonMessageTests
     public async Task A_partial_object_counts_as_memory_until_it_is_complete_or_memory_runs_out()
     {
         var full = false;
-        var memory = new ResponseMemory(() => full ? 0 : long.MaxValue);
+        var memory = new FakeResponseMemory(() => full ? 0 : long.MaxValue);
         foreach (var isShort in (bool[])[false, true])
         {
             full = false;
@@ -101,7 +102,7 @@ public sealed class JsonMessageTests
         await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(body));
         using var requests = new JsonRequestReader(
             pipe.Reader, RangeRequest.Descriptor, isStream: false, new JsonLimits(10, _maxMessages),
-            new ClientMemory(new ResponseMemory(static () => long.MaxValue), TimeProvider.System));
+            new ClientMemory(new FakeResponseMemory(static () => long.MaxValue), TimeProvider.System));
         await Assert.ThrowsAsync<RpcException>(() => requests.NextAsync(default).AsTask());
         await pipe.Writer.CompleteAsync();
         Assert.True((await pipe.Reader.ReadAsync()).IsCompleted);

@@ -11,6 +11,7 @@ using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Kestrel;
+using Kv.Gateway.Tests.Http2;
 using Kv.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -62,7 +63,7 @@ public sealed class ServiceHost : IAsyncDisposable
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         Http2Dispatcher? gateway = null;
-        var memory = new ResponseMemory(() => memoryBytes);
+        var memory = new FakeResponseMemory(() => memoryBytes);
         var limits = new Http2ConnectionLimits(maxStreams, TimeSpan.Zero, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, memory);
         builder.WebHost.ConfigureKestrel(kestrel =>
             kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Use(next => ProtocolSniffer.Use(next, ServeAsync, TimeProvider.System))));
