@@ -264,12 +264,19 @@ internal sealed class SimRun
         _zooKeeper?.AwaitCleanup();
         Must(() => Running().All(static node => node.PublishedState.Current.Leases.Count == 0), "does not end leases that nobody keeps");
         Must(MembersAgree, "does not bring its members to one index");
+        Must(() => Running().All(HasRightAlarm), "does not raise or clear the alarm for memory");
         var isSettled = WhenSettled(MembersAgree, Revision, _watchers.Select(static watcher => watcher.Reached));
         Must(isSettled, "does not bring its watchers to its members' revision");
         _world.Trace?.Write($"all members are at revision {Revision()}");
         _watchEnds = true;
 
         bool MembersAgree() => Same(static root => root.AppliedIndex) && Same(static root => (ulong)root.Kv.CurrentRevision);
+
+        static bool HasRightAlarm(Actors.Node.KvNode node)
+        {
+            var (root, limit) = (node.PublishedState.Current, node.KeyMemoryLimit);
+            return root.Alarms.HasNoMemory ? !limit.HasRoomBeside(root.Kv.Stats) : !limit.IsReachedBy(root.Kv.Stats);
+        }
 
         long Revision() => Running().First().PublishedState.Current.Kv.CurrentRevision;
     }

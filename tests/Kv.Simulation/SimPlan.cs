@@ -114,6 +114,9 @@ internal enum FaultKinds
     /// <summary>Not a fault: the members have tiny and unequal memory budgets, so that writes wait. Not in <see cref="All"/>.</summary>
     Budgets = 8388608,
 
+    /// <summary>Not a fault: the members have small and unequal limits for keys, which the clients reach. Not in <see cref="All"/>.</summary>
+    KeyLimit = 16777216,
+
     /// <summary>The default scenario: faults that a member must tolerate without help. Some seeds have others too (<see cref="SimPlan.ForSeed"/>).</summary>
     All = Crashes | Disks | Network | Time | Members | Stops | Lag,
 }

@@ -51,8 +51,12 @@ internal sealed record SimSetup(
     public MemoryBudget MemoryOf(int machine)
     {
         var tinyBytes = 32L * 1024 << (int)((Seed + (ulong)machine) % 3);
-        return new MemoryBudget(Plan.Faults.HasFlag(FaultKinds.Budgets) ? tinyBytes : 16L << 30);
+        var usualBytes = Plan.Faults.HasFlag(FaultKinds.KeyLimit) ? 5 * KeyMemoryOf(machine) : 16L << 30;
+        return new MemoryBudget(Plan.Faults.HasFlag(FaultKinds.Budgets) ? tinyBytes : usualBytes);
     }
+
+    /// <summary>The limit for a machine's keys. The small ones differ by less than would stop a member.</summary>
+    public long KeyMemoryOf(int machine) => Plan.Faults.HasFlag(FaultKinds.KeyLimit) ? (2000L << (int)(Seed % 2)) + (100 * (machine % 3)) : 1L << 30;
 
     /// <summary>Peer URL of a machine. The host of a StatefulSet's pod has the pod's name.</summary>
     public string UrlOf(int machine) => Plan.Faults.HasFlag(FaultKinds.Sizes) ? $"http://n{machine}.kv:2380" : $"http://10.0.0.{machine}:2380";
@@ -109,7 +113,8 @@ internal sealed record SimSetup(
             size = {{(Plan.Faults.HasFlag(FaultKinds.Sizes) ? "statefulset/n" : "0")}}
           }
           raft.max-unsynced-bytes = {{MaxUnsyncedBytes}}
-          store.key-memory-bytes = 1GiB # the clients do not free space after an alarm
+          store.key-memory-bytes = {{KeyMemoryOf(process.Machine.Number)}}
+          compaction.auto-retention = "{{(Plan.Faults.HasFlag(FaultKinds.KeyLimit) ? "1h" : "0")}}"
           node-dispatcher = "akka.actor.default-dispatcher"
           watch-dispatcher = "akka.actor.default-dispatcher"
           persistence.journal-dispatcher = "akka.actor.default-dispatcher"
@@ -130,7 +135,7 @@ internal sealed record SimSetup(
           store.segment-bytes = {{StoreSegmentBytes}}
           store.rewrite-bytes-per-second = {{RewriteBytesPerSecond}}
           store.scrub-bytes-per-second = 4096
-          watch.queue-bytes = {{(Plan.Faults.HasFlag(FaultKinds.Budgets) ? "1024" : "auto")}}
+          watch.queue-bytes = {{((Plan.Faults & (FaultKinds.Budgets | FaultKinds.KeyLimit)) != 0 ? "1024" : "auto")}}
           store.scrub-interval = {{ScrubSeconds}}s
           store.apply-turn = {{(Seed % 3 == 0 ? "0s" : "5ms")}}
           raft {

@@ -31,7 +31,7 @@ internal sealed class AdminClient(KvCalls calls)
             await calls.Caller.Call(to, node =>
             {
                 var revision = node.PublishedState.Current.Kv.CurrentRevision - kept;
-                if (revision < 1)
+                if (revision < 1 || !ShouldCompact(node))
                 {
                     return Task.FromResult(false);
                 }
@@ -41,6 +41,13 @@ internal sealed class AdminClient(KvCalls calls)
                 return CompactAsync(node, revision, random.NextBool(0.3));
             }, _patience);
         }
+    }
+
+    /// <summary>Small limits are left to fill. In a run that is long enough for an early compaction, the leader must clear the alarm.</summary>
+    private bool ShouldCompact(Actors.Node.KvNode node)
+    {
+        var plan = calls.Caller.World.Setup.Plan;
+        return !plan.Faults.HasFlag(FaultKinds.KeyLimit) || (node.PublishedState.Current.Alarms.HasNoMemory && plan.FaultTime < TimeSpan.FromMinutes(5));
     }
 
     private static async Task<bool> CompactAsync(Actors.Node.KvNode node, long revision, bool physical) =>

@@ -402,7 +402,7 @@ internal sealed class InvariantChecker
     private void LookAt(SimMachine machine, SimProcess process, StoreRoot root)
     {
         machine.World.Permissions?.Look(root);
-        if (machine.Differs)
+        if (machine.Differs || root.Kv.IsReleased)
         {
             return;
         }
@@ -412,6 +412,11 @@ internal sealed class InvariantChecker
             if (ReferenceEquals(seen.Root, root))
             {
                 return;
+            }
+
+            if (root.Kv.CompactRevision > seen.Root.Kv.CompactRevision)
+            {
+                machine.World.Compactions.Add(root.Kv.CompactRevision);    // no client knows of an early compaction
             }
 
             if (root.AppliedIndex < seen.Root.AppliedIndex)
