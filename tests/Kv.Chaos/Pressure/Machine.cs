@@ -23,6 +23,9 @@ internal enum Disruption
 /// <param name="Processors">The number that the runtime reports.</param>
 internal sealed record Machine(int Members, int Mebibytes, int Processors, bool HasTls, Disruption Disruption)
 {
+    /// <summary>Whether clients with TLS show a certificate.</summary>
+    public bool HasClientCertificates { get; init; }
+
     /// <summary>About the memory that the keys may take.</summary>
     public long KeyBytes => ((Mebibytes / 4L) - 3) << 20;
 
@@ -36,5 +39,6 @@ internal sealed record Machine(int Members, int Mebibytes, int Processors, bool 
     }
 
     public override string ToString() =>
-        $"{Members} × {Mebibytes} MiB, {Processors} processors, {(HasTls ? "TLS" : "no TLS")}, disruption {Disruption}";
+        $"{Members} × {Mebibytes} MiB, {Processors} processors, {(HasTls ? "TLS" : "no TLS")}{(HasClientCertificates ? " with client certificates" : "")}, "
+        + $"disruption {Disruption}";
 }

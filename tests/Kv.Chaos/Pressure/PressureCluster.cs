@@ -22,16 +22,18 @@ internal sealed class PressureCluster : IAsyncDisposable
     public PressureCluster(Machine machine, string? build)
     {
         _certificates = machine.HasTls ? new Certificates() : null;
-        _tls = _certificates?.ForClient(null);
+        var client = machine.HasClientCertificates ? _certificates?.Make("client") : null;
+        _tls = _certificates?.ForClient(client);
         _tls?.TargetHost = "127.0.0.1";
-        _http2Tls = _certificates?.ForClient(null);
+        _http2Tls = _certificates?.ForClient(client);
         _http2Tls?.TargetHost = "127.0.0.1";
         _http2Tls?.ApplicationProtocols = [SslApplicationProtocol.Http2];
-        var certificate = _certificates?.Make("member", "127.0.0.1");
+        string[] flags = _certificates?.Make("member", "127.0.0.1") is var (cert, key) ? [$"--cert-file={cert}", $"--key-file={key}"] : [];
+        string[] authority = client is null ? [] : [$"--trusted-ca-file={_certificates!.AuthorityFile}"];
         Servers = new ProcessCluster(machine.Members, configure: server =>
         {
             server.Build = build;
-            _members.Add(new PressureMember(server, machine, certificate));
+            _members.Add(new PressureMember(server, machine, [.. flags, .. authority]));
         });
         _channels = _members.ToDictionary(static member => member, member => GrpcChannel.ForAddress(member.Server.Url, new GrpcChannelOptions
         {

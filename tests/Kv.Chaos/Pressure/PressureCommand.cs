@@ -14,7 +14,7 @@ internal static class PressureCommand
         var command = new Command("pressure", "Runs generated loads against members with little memory.") { gateway, seed, seeds, list, keep };
         command.Validators.Add(result =>
         {
-            if (result.GetValue(seeds) < 1)
+            if (result.GetResult(seeds) is { Implicit: false } && result.GetValue(seeds) < 1)
             {
                 result.AddError("--seeds must be above 0");
             }

@@ -11,19 +11,18 @@ internal sealed class PressureMember : IDisposable
     private readonly MemoryLimit _limit;
     private readonly int _metricsPort = FreePorts.Next();
 
-    /// <param name="tls">Its certificate and key for clients; null without TLS.</param>
-    public PressureMember(KvServer server, Machine machine, (string Cert, string Key)? tls)
+    /// <param name="tls">The flags for TLS.</param>
+    public PressureMember(KvServer server, Machine machine, string[] tls)
     {
         Server = server;
         _limit = new MemoryLimit(machine.Mebibytes);
-        var scheme = tls is null ? "http" : "https";
-        string[] certificate = tls is var (cert, key) ? [$"--cert-file={cert}", $"--key-file={key}"] : [];
+        var scheme = machine.HasTls ? "https" : "http";
         ConsulUrl = $"{scheme}://127.0.0.1:{FreePorts.Next()}";
         server.Launcher = [.. _limit.Launcher, "env", $"DOTNET_PROCESSOR_COUNT={machine.Processors}"];
         server.Syncs = machine.Disruption == Disruption.StalledDisks ? new SlowSyncs(TimeSpan.Zero) : null;
         server.UseFlags(
         [
-            .. certificate, $"--listen-metrics-urls=http://127.0.0.1:{_metricsPort}",
+            .. tls, $"--listen-metrics-urls=http://127.0.0.1:{_metricsPort}",
             "--enable-zookeeper", $"--listen-zookeeper-urls={scheme}://127.0.0.1:{ZooKeeperPort}",
             "--enable-consul", $"--listen-consul-urls={ConsulUrl}", $"--listen-consul-dns=127.0.0.1:{FreePorts.Next()}",
         ]);

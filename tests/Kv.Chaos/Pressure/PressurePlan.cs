@@ -22,8 +22,8 @@ internal sealed record PressurePlan(int Seed, Machine Machine, StorePlan Store, 
         var random = new Random(ClientSeed.Of(seed, "pressure"));
         var machine = Machine.Draw(random);
         var store = StorePlan.Draw(random, machine.KeyBytes);
-        var shapes = Enumerable.Range(0, random.Next(2, 5)).Select(_ => DrawShape(random, store));
-        return new PressurePlan(seed, machine, store, [.. shapes]);
+        var shapes = Enumerable.Range(0, random.Next(2, 5)).Select(_ => DrawShape(random, store)).ToList();
+        return new PressurePlan(seed, machine with { HasClientCertificates = machine.HasTls && random.Chance(0.5) }, store, shapes);
     }
 
     public override string ToString() => $"seed {Seed}: {Machine}\n  store: {Store}{string.Concat(Shapes.Select(static shape => $"\n  {shape}"))}";
