@@ -101,13 +101,15 @@ public sealed class MemoryAccountTests
     }
 
     [Fact]
-    public void Data_in_transit_may_use_free_memory_and_keeps_its_reserve()
+    public void Data_in_transit_may_use_free_memory_and_keeps_its_reserve_until_the_keys_are_deleted()
     {
         Assert.True(_account.MaxTransitBytes > _budget.HeapBytes / 4);
 
-        _account.SetStoreBytes(_budget.HeapBytes);
+        _account.SetStoreBytes(_budget.SharedBytes, deletionBytes: _budget.SharedBytes / 2);
+        Assert.Equal((_budget.TransitReserveBytes, _budget.ResponseExcessBytes), (_account.MaxTransitBytes, _account.TransitExcessBytes));
 
-        Assert.Equal(_budget.TransitReserveBytes, _account.MaxTransitBytes);
+        _account.SetStoreBytes(_budget.SharedBytes, deletionBytes: 0);
+        Assert.Equal((_budget.TransitReserveBytes / 2, _budget.ResponseExcessBytes / 2), (_account.MaxTransitBytes, _account.TransitExcessBytes));
     }
 
     [Fact]

@@ -98,6 +98,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
         var meta = Write(disk, "k", "ten", index: 10, member: new ClusterMember(_self, "one", ["http://a:2380"], ["http://a:2379"], IsLearner: false));
         var store = Sys.ActorOf(StoreProps(disk, ActorRefs.Nobody, BackgroundExecutor.Threads));
         var (told, other, put) = (Told("http://a:2379"), Told("http://b:2379"), Wait<PutResponse>(TestRequests.Put("k", "v")));
+        store.Tell(new StoreCommand.Recovered(Committed: 0), ActorRefs.Nobody);
         store.Tell(new StoreCommand.Install(meta), raft.Ref);
         Assert.Equal(KvError.None, (await told.Answered.WaitAsync(Patience)).Error);
         Assert.Equal(meta, (await raft.NextAsync<RaftCommand.Applied>()).Root.Meta);

@@ -137,7 +137,8 @@ public class StateMachineTests
         var (small, large) = (New(quota: 1), New());
         foreach (var request in new[] { Grant(7, 60), Put("a", "1"), Txn("a", "2") })
         {
-            Assert.Equal(KvError.NoSpace, small.Apply(request).Error);
+            Assert.Equal(KvError.None, small.Apply(request).Error);
+            Assert.True(small.TakeSpaceExceeded());
             Assert.Equal(KvError.None, large.Apply(request).Error);
         }
 

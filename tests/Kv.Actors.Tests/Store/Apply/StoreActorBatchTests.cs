@@ -305,10 +305,10 @@ public sealed class StoreActorBatchTests : PatientTestKit
         var store = Start(quota: new StateMachine(new NodeId(1), 0).Store.Stats.SizeBytes + 115_000);
         var big = new string('x', 60_000);
         Tell(store, term: 1, Put("a", big));
-        var refused = Enumerable.Range(0, 3).Select(_ => Waiting<PutResponse>(_waiting, Put("b", big))).ToList();
-        Tell(store, refused);
+        var crossing = Enumerable.Range(0, 3).Select(_ => Waiting<PutResponse>(_waiting, Put("b", big))).ToList();
+        Tell(store, crossing);
         Assert.All(
-            await Task.WhenAll(refused.Select(static put => put.Answered)).WaitAsync(Patience), static answer => Assert.Equal(KvError.NoSpace, answer.Error));
+            await Task.WhenAll(crossing.Select(static put => put.Answered)).WaitAsync(Patience), static answer => Assert.Equal(KvError.None, answer.Error));
         await Settled(store);
         Assert.Equal(1, _raised);
         Tell(store, term: 1, Alarm(AlarmRequest.Types.AlarmAction.Activate, AlarmType.Nospace));
