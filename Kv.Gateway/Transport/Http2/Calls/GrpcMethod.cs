@@ -60,8 +60,13 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
     protected T Read<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> payload, bool isCompressed, out int bytes)
     {
         var message = isCompressed ? new ReadOnlySequence<byte>(MessageDecoder.Unpack(payload, setup.MaxReceiveBytes)) : payload;
-        bytes = (int)message.Length;
+        var allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
         var request = MessageDecoder.Read(marshaller, message, isStream: method.Type is not MethodType.Unary);
+
+        // The objects of a transaction with many short operations take several times its size. Those of an ordinary request are not worth counting.
+        const int OrdinaryObjectBytes = 2048;
+        var objectBytes = GC.GetAllocatedBytesForCurrentThread() - allocatedBefore - OrdinaryObjectBytes;
+        bytes = (int)Math.Clamp(objectBytes, message.Length, int.MaxValue);
         Observer.Received((int)payload.Length);
         return request;
     }
@@ -86,7 +91,7 @@ internal abstract class GrpcMethod<TRequest, TResponse>(Method<TRequest, TRespon
     /// <summary>Reads a request and counts it.</summary>
     /// <param name="payload">Its bytes.</param>
     /// <param name="isCompressed">Whether they are compressed.</param>
-    /// <param name="bytes">The size after decompression.</param>
+    /// <param name="bytes">The size after decompression, or that of its objects if they take more.</param>
     /// <exception cref="RpcException">The payload is not a valid request.</exception>
     public TRequest Read(in ReadOnlySequence<byte> payload, bool isCompressed, out int bytes) => Read(_requests, payload, isCompressed, out bytes);
 

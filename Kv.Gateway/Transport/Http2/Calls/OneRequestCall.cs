@@ -11,9 +11,6 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
     /// <summary>Plain requests of one frame up to this size are not accounted for, which would slow down every call.</summary>
     private const int SmallBytes = 2048;
 
-    /// <summary>The garbage of decompressing a request.</summary>
-    private const int DecompressorBytes = 8192;
-
     private readonly GrpcMethod<TRequest, TResponse> _method = method;
     private PooledBuffer? _begun;                              // a request that comes in several frames
     private UploadBuffer? _upload;                             // the same for a large request, which the transport accounts for
@@ -146,7 +143,6 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
     {
         TRequest request;
         int bytes;
-        var allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
         try
         {
             request = _method.Read(payload, isCompressed, out bytes);
@@ -157,11 +153,8 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
             return;
         }
 
-        // The objects of a transaction with many short operations take several times its size.
-        var allocated = GC.GetAllocatedBytesForCurrentThread() - allocatedBefore;
-        bytes = (int)Math.Clamp(allocated - (isCompressed ? DecompressorBytes : SmallBytes), bytes, int.MaxValue);
         Release();
-        var uncounted = _upload is null ? bytes : bytes - (int)payload.Length;
+        var uncounted = _upload is null ? bytes : bytes - (int)payload.Length;     // an upload may have grown
         var isSmall = bytes <= SmallBytes && !isCompressed && _begun is null;
         if (uncounted > 0 && !isSmall)
         {
