@@ -71,6 +71,11 @@ internal sealed partial class StoreActor
     {
         if (freeing.ChecksLeft == 0 || !freeing.OldKeys.IsAlive)
         {
+            if (freeing.ChecksLeft > 0)
+            {
+                LargeArrays.ReleaseFreeRegions();              // the load's large arrays cannot use the regions of the old keys
+            }
+
             Load(freeing.Install);
             return;
         }

@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Mvcc;
 
@@ -48,7 +49,8 @@ internal sealed class LoadedKeys
 
     private void Grow()
     {
-        var larger = new Entry[_entries.Length * 2];
+        var larger = LargeArrays.Of<Entry>(_entries.Length * 2);
+        LargeArrays.Allocate((Slots, Capacity: (larger.Length / 4 * 3) + 1), static next => next.Slots.Capacity = next.Capacity);
         var mask = larger.Length - 1;
         foreach (var entry in _entries)
         {
