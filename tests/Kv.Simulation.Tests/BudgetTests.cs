@@ -26,7 +26,9 @@ public sealed class BudgetTests
     [Fact]
     public void The_alarm_for_memory_comes_and_goes_under_faults_and_snapshots_replace_keys_that_are_in_their_way()
     {
-        var (wasRaised, wasCleared, wasReleased) = (false, false, false);
+        var wasRaised = false;
+        var wasCleared = false;
+        var wasReleased = false;
         var plan = SimPlan.Cluster with { Faults = FaultKinds.All | FaultKinds.KeyLimit, Plant = world => world.AfterTurn = Note };
         foreach (var seed in SimSeeds.Of(6, 200).Append(67UL))     // there a replayed snapshot made a member ready too early
         {

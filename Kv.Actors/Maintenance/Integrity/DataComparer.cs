@@ -22,7 +22,10 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
     /// <returns>The diverged members; null if there are none, or if all of them already have an alarm.</returns>
     public async Task<DataDifference?> CompareNextAsync()
     {
-        var (members, alarms, self) = (Root.Members, Root.Alarms, member.Status.Self);        // a root would keep its keys while a peer does not answer
+        // A root in a local variable would keep its keys while a peer does not answer.
+        var members = Root.Members;
+        var alarms = Root.Alarms;
+        var self = member.Status.Self;
         var others = members.All.Where(other => other.Id != self && !alarms.Contains(other.Id, AlarmType.Corrupt)).ToList();
         var asked = others.Where(other => member.Connected.ConnectedSince(other.Id) is not null).ToList();
         if (asked.Count == 0 || await shared.Executor.Run("slice", TakeSlice, CancellationToken.None).ConfigureAwait(false) is not { } slice)

@@ -99,7 +99,9 @@ internal static class RangeReader
             keys = Math.Min(keys, query.Limit);
         }
 
-        return (isOld ? keys * OldKeyBytes : 0) + (query.Target == RangeTarget.Value ? ValueOrder.BytesFor(keys, MemoryBudget.OfProcess.LogBytes) : 0);
+        var versionBytes = isOld ? keys * OldKeyBytes : 0;
+        var sortBytes = query.Target == RangeTarget.Value ? ValueOrder.BytesFor(keys, MemoryBudget.OfProcess.LogBytes) : 0;
+        return versionBytes + sortBytes;
     }
 
     /// <summary>Finds the first live key of a range, in the root's newest state, that passes a test.</summary>

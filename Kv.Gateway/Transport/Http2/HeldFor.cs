@@ -1,6 +1,6 @@
 namespace Kv.Gateway.Http2;
 
-/// <summary>What a connection holds memory for.</summary>
+/// <summary>The categories of memory that a connection holds.</summary>
 internal enum HeldFor
 {
     Response,

@@ -1,6 +1,6 @@
 namespace Kv.Chaos.Pressure;
 
-/// <summary>What happens to the members during the load.</summary>
+/// <summary>A fault that is injected during the load.</summary>
 internal enum Disruption
 {
     None,
@@ -38,7 +38,10 @@ internal sealed record Machine(int Members, int Mebibytes, int Processors, bool 
         return new Machine(members, mebibytes, random.OneOf(2, 16, 96, 96), random.Chance(0.4), random.OneOf(disruptions));
     }
 
-    public override string ToString() =>
-        $"{Members} × {Mebibytes} MiB, {Processors} processors, {(HasTls ? "TLS" : "no TLS")}{(HasClientCertificates ? " with client certificates" : "")}, "
-        + $"disruption {Disruption}";
+    public override string ToString()
+    {
+        var tls = HasTls ? "TLS" : "no TLS";
+        var certificates = HasClientCertificates ? " with client certificates" : "";
+        return $"{Members} × {Mebibytes} MiB, {Processors} processors, {tls}{certificates}, disruption {Disruption}";
+    }
 }

@@ -1,6 +1,6 @@
 namespace Kv.Chaos.Pressure.Shapes;
 
-/// <summary>How a client treats its calls.</summary>
+/// <summary>The behaviour of a client in its calls.</summary>
 internal enum Manner
 {
     /// <summary>It reads each response, and then calls again.</summary>

@@ -2,7 +2,7 @@ using Kv.Chaos.Pressure.Store;
 
 namespace Kv.Chaos.Pressure.Shapes;
 
-/// <summary>What all clients of a run share.</summary>
+/// <summary>The shared state of all clients in a run.</summary>
 /// <param name="Revision">The store's revision before the load.</param>
 /// <param name="End">Ends the load.</param>
 internal sealed record Load(PressureCluster Cluster, Evidence Evidence, long Revision, CancellationToken End)
