@@ -2,7 +2,7 @@ using Kv.Actors.Dispatch;
 using Kv.Actors.Metrics;
 using Kv.Gateway.Config;
 using Kv.Gateway.Http;
-using Kv.Gateway.Kestrel;
+using Kv.Gateway.Http2;
 using Kv.Gateway.Tls;
 using Kv.Persistence.Threading;
 
@@ -12,7 +12,6 @@ namespace Kv.Gateway;
 internal sealed class MappedGateway : IClientGateway
 {
     private readonly NodeHandle _node;
-    private readonly ApplicationMemory _memory;
 
     /// <param name="options">The protocols and their limits.</param>
     /// <param name="node">Requests are refused until the node has started.</param>
@@ -23,7 +22,6 @@ internal sealed class MappedGateway : IClientGateway
         var stopping = application.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         _node = node;
         Protocols = new ProtocolList(new ProtocolContext(options, node.Get, metrics, logs, logs.CreateLogger("Kv.Gateway"), stopping));
-        _memory = new ApplicationMemory(Protocols.Context.Memory, Protocols.Context.Clock);
     }
 
     /// <inheritdoc/>
@@ -85,7 +83,7 @@ internal sealed class MappedGateway : IClientGateway
         }
 
         var context = Protocols.Context;
-        _memory.AddTo(http.Features);
+        ClientMemory.AddTo(http.Features, Protocols.Context.Memory, Protocols.Context.Clock);
         if (context.Options.ClientTls.ClientCertAuth && http.Connection.ClientCertificate is { } certificate)
         {
             http.Features.Set(new ClientCertificate(certificate, isIdentity: true));       // the application has verified it

@@ -1,3 +1,4 @@
+using Kv.Actors.Membership;
 using Kv.Actors.Mvcc;
 using Kv.Actors.State;
 
@@ -27,7 +28,7 @@ internal sealed partial class StoreActor
 
         if (_machine.Root.Takeover.IsActive)
         {
-            capacity.CheckTakeover(stats);
+            capacity.CheckGrowth(stats, MemberSet.Empty);      // no member's limit stops the other cluster's writes
         }
 
         var limit = capacity.InCluster(_machine.Members, _setup.Member.Status.Self);

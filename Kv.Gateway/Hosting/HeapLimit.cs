@@ -33,23 +33,18 @@ internal static class HeapLimit
         }
 
         var current = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-        var partitions = Math.Max(2, current / HeapBytesPerPartition);
-        Environment.SetEnvironmentVariable(PoolPartitions, environment.GetValueOrDefault(PoolPartitions, $"{partitions}"));
-        ThreadPool.GetMinThreads(out var threads, out var ioThreads);
-        ThreadPool.SetMinThreads((int)Math.Min(threads, Math.Max(4, current / HeapBytesPerThread)), ioThreads);
-        ControlGroup.LimitAtStart = ControlGroup.ReadLimit() ?? 0;
-        var isSet = environment.Keys.Any(static name => name.Contains(Setting, StringComparison.Ordinal));
-        _isFixed = isSet || !Environment.Is64BitProcess;
-        if (_isFixed)
-        {
-            return;
-        }
-
-        var wanted = Choose(current, ControlGroup.ReadMemoryHigh(), RuntimeFeature.IsDynamicCodeSupported);
+        _isFixed = !Environment.Is64BitProcess || environment.Keys.Any(static name => name.Contains(Setting, StringComparison.Ordinal));
+        var wanted = _isFixed ? current : Choose(current, ControlGroup.ReadMemoryHigh(), RuntimeFeature.IsDynamicCodeSupported);
         if (wanted < current)
         {
             TrySet(wanted);
         }
+
+        var partitions = Math.Max(2, wanted / HeapBytesPerPartition);
+        Environment.SetEnvironmentVariable(PoolPartitions, environment.GetValueOrDefault(PoolPartitions, $"{partitions}"));
+        ThreadPool.GetMinThreads(out var threads, out var ioThreads);
+        ThreadPool.SetMinThreads((int)Math.Min(threads, Math.Max(4, wanted / HeapBytesPerThread)), ioThreads);
+        ControlGroup.LimitAtStart = ControlGroup.ReadLimit() ?? 0;
     }
 
     /// <summary>Computes the limit from .NET's own. A <c>memory.high</c> counts like a container's limit.</summary>
@@ -79,11 +74,6 @@ internal static class HeapLimit
             if (needed <= taken && needed >= taken - 1)        // one step is kept, so that the limit does not change with each connection
             {
                 return;
-            }
-
-            if (needed < taken && OperatingSystem.IsLinux())
-            {
-                Libc.TrimMalloc();
             }
 
             taken = needed;

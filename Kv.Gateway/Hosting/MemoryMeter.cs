@@ -4,7 +4,9 @@ namespace Kv.Gateway.Hosting;
 
 /// <summary>Compares the process with the estimates in its account, and charges the difference. Not thread-safe.</summary>
 /// <remarks>Only a full collection tells live objects from garbage. So the meter starts one whenever the account would be short if all were alive.</remarks>
-internal sealed class MemoryMeter(MemoryAccount account, MemoryBudget budget, IProcessMemory process, TimeProvider clock)
+/// <param name="collect">Starts a full collection in the background.</param>
+/// <param name="trimNative">Returns the free memory outside the heap to the system.</param>
+internal sealed class MemoryMeter(MemoryAccount account, MemoryBudget budget, Func<MemoryReading> read, Action collect, Action trimNative, TimeProvider clock)
 {
     /// <summary>The account leaves a quarter of the heap alone. Half of that is for the member's own objects, which are not worth counting.</summary>
     private const int OwnPart = 8;
@@ -27,7 +29,7 @@ internal sealed class MemoryMeter(MemoryAccount account, MemoryBudget budget, IP
 
     public void Measure()
     {
-        var now = process.Read();
+        var now = read();
         var estimate = account.EstimatedHeapBytes + (budget.HeapBytes / OwnPart);
         _highestEstimate = Math.Max(_highestEstimate, estimate);
         if (now.FullCollection != _collection)
@@ -47,7 +49,7 @@ internal sealed class MemoryMeter(MemoryAccount account, MemoryBudget budget, IP
         if (isDue && mayBeShort)
         {
             _started = clock.GetTimestamp();
-            process.BeginCollection();
+            collect();
         }
     }
 
@@ -58,25 +60,13 @@ internal sealed class MemoryMeter(MemoryAccount account, MemoryBudget budget, IP
         var bytes = ExcessOf(now);
         if (bytes > _trimmedBytes + (budget.HeapBytes / DecayPart))
         {
-            process.TrimNative();
-            bytes = _trimmedBytes = ExcessOf(process.Read());
+            trimNative();
+            bytes = _trimmedBytes = ExcessOf(read());
         }
 
         _trimmedBytes = Math.Min(_trimmedBytes, bytes);
         return bytes;
     }
-}
-
-/// <summary>The real memory of a process.</summary>
-internal interface IProcessMemory
-{
-    MemoryReading Read();
-
-    /// <summary>Starts a full collection in the background.</summary>
-    void BeginCollection();
-
-    /// <summary>Returns the free memory outside the heap to the system.</summary>
-    void TrimNative();
 }
 
 /// <param name="FullCollection">The number of the last full collection.</param>

@@ -5,7 +5,7 @@ using Kv.Persistence.GarbageCollection;
 namespace Kv.Gateway.Hosting;
 
 /// <summary>Runs the <see cref="MemoryMeter"/> of a process that is only a member. It has its own thread, because the pool may be busy.</summary>
-internal sealed class ProcessMemory : IProcessMemory, IDisposable
+internal sealed class ProcessMemory : IDisposable
 {
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
 
@@ -17,12 +17,28 @@ internal sealed class ProcessMemory : IProcessMemory, IDisposable
 
     public ProcessMemory(MemoryAccount account, MemoryBudget budget, TimeProvider clock)
     {
-        var meter = new MemoryMeter(account, budget, this, clock);
+        var meter = new MemoryMeter(account, budget, Read, FullCollection.Begin, TrimNative, clock);
         _thread = new Thread(() => Run(meter)) { IsBackground = true, Name = "kv-memory-meter" };
         _thread.Start();
     }
 
-    public MemoryReading Read()
+    public void Dispose()
+    {
+        _disposed.Set();
+        _thread.Join();
+        _disposed.Dispose();
+        _group?.Dispose();
+    }
+
+    private static void TrimNative()
+    {
+        if (OperatingSystem.IsLinux())
+        {
+            Libc.TrimMalloc();
+        }
+    }
+
+    private MemoryReading Read()
     {
         var groupBytes = _group?.ReadUsedBytes() ?? 0;
         if (GC.CollectionCount(0) != _last.Index)              // asking allocates, and an idle member should not
@@ -33,24 +49,6 @@ internal sealed class ProcessMemory : IProcessMemory, IDisposable
 
         var heapBytes = Math.Max(_last.TotalCommittedBytes, GC.GetTotalMemory(forceFullCollection: false) + _last.FragmentedBytes);
         return new MemoryReading(_full.Number, _full.LiveBytes, _last.HeapSizeBytes - _last.FragmentedBytes, Math.Max(0, groupBytes - heapBytes));
-    }
-
-    public void BeginCollection() => FullCollection.Begin();
-
-    public void TrimNative()
-    {
-        if (OperatingSystem.IsLinux())
-        {
-            Libc.TrimMalloc();
-        }
-    }
-
-    public void Dispose()
-    {
-        _disposed.Set();
-        _thread.Join();
-        _disposed.Dispose();
-        _group?.Dispose();
     }
 
     private void Run(MemoryMeter meter)

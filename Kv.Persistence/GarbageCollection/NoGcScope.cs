@@ -2,14 +2,8 @@ using System.Runtime;
 
 namespace Kv.Persistence.GarbageCollection;
 
-/// <summary>
-/// Suspends garbage collection (a no-GC region) while a checkpoint or snapshot is loaded: everything read stays alive, so
-/// collections would be wasted.
-/// </summary>
-/// <remarks>
-/// This helps a process that has just started and has a small heap, because entering the region runs one collection. Loading 200,000 records of 256 bytes took
-/// 327 to 609 ms instead of 626 to 779 ms. The region's budget is bounded; a load that exceeds it continues with normal collections.
-/// </remarks>
+/// <summary>Suspends garbage collection while a checkpoint or snapshot is loaded. All that is read stays alive, so collections would be wasted.</summary>
+/// <remarks>It applies only to a small heap, because it begins with a collection. A load that exceeds its budget continues with normal collections.</remarks>
 public sealed class NoGcScope : IDisposable
 {
     private const long MinBytes = 4 << 20, SmallHeap = 64 << 20, MaxBytes = 512 << 20;
@@ -23,26 +17,20 @@ public sealed class NoGcScope : IDisposable
     /// <summary>Whether garbage collection is suspended by this scope.</summary>
     public bool IsActive => _holds && GCSettings.LatencyMode == GCLatencyMode.NoGCRegion;
 
-    /// <summary>
-    /// Suspends garbage collection if the file is large enough and nothing else in the process has done so; otherwise the scope has
-    /// no effect.
-    /// </summary>
+    /// <summary>Suspends garbage collection if the file is large enough and nothing else in the process has done so.</summary>
     /// <param name="fileBytes">Bytes of the file to be loaded.</param>
     /// <returns>To be disposed of after the load.</returns>
     public static NoGcScope Begin(long fileBytes)
     {
-        if (fileBytes < MinBytes || GC.GetTotalMemory(forceFullCollection: false) > SmallHeap || Interlocked.CompareExchange(ref _inUse, 1, 0) != 0)
+        var bytes = Math.Min(Math.Min(fileBytes * HeapPerFile, MaxBytes), GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ShareOfMemory);
+        var isWorthwhile = Math.Min(fileBytes, bytes) >= MinBytes && GC.GetTotalMemory(forceFullCollection: false) <= SmallHeap;
+        if (!isWorthwhile || Interlocked.Exchange(ref _inUse, 1) != 0)
         {
             return new NoGcScope(holds: false);
         }
 
-        var bytes = Math.Min(Math.Min(fileBytes * HeapPerFile, MaxBytes), GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ShareOfMemory);
-        var holds = bytes >= MinBytes && GCSettings.LatencyMode != GCLatencyMode.NoGCRegion && TryStart(bytes);
-        if (!holds)
-        {
-            Volatile.Write(ref _inUse, 0);
-        }
-
+        var holds = GCSettings.LatencyMode != GCLatencyMode.NoGCRegion && TryStart(bytes);
+        Volatile.Write(ref _inUse, holds ? 1 : 0);
         return new NoGcScope(holds);
     }
 

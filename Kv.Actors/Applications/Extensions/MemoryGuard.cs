@@ -2,34 +2,26 @@ using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>Chooses the extension to stop when the process is low on memory: the extension that has allocated the most.</summary>
-/// <remarks>
-/// .NET does not report which code retains an object. But an extension can only retain what it has allocated, so the largest allocator is the most likely
-/// cause, and stopping it frees what it retained. No extension is stopped until a full collection has shown that the memory is not just garbage.
-/// </remarks>
+/// <summary>Chooses the extension to stop when a full collection shows that the process is low on memory.</summary>
+/// <remarks>.NET does not report which code retains an object. But an extension retains only what it has allocated, so the largest allocator stops.</remarks>
 /// <param name="limit">The size of the live objects, in bytes, at which memory counts as low.</param>
-internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
+/// <param name="usedBytes">Returns the size of the heap, with its garbage.</param>
+/// <param name="lastCollection">Returns the index of the last full collection, and the bytes that it found alive.</param>
+/// <param name="collect">Begins a full collection.</param>
+internal sealed class MemoryGuard(long limit, Func<long> usedBytes, Func<(long Number, long LiveBytes)> lastCollection, Action collect)
 {
-    /// <summary>The limit, as a share of the memory available to the process.</summary>
-    private const double Share = 0.75;
-
-    /// <summary>
-    /// Divisor of the limit. An extension must have allocated this fraction to be stopped, and a heap that passed a check must grow by it to be checked again.
-    /// </summary>
+    /// <summary>An extension must have allocated this part of the limit to be stopped. A heap that has passed must grow by as much for the next check.</summary>
     private const int SmallestPart = 8;
 
-    private long? _asked;
-    private long _inOrder;
+    private long? _asked;                                      // the last collection before the one that is awaited
+    private long _passedBytes;
 
-    /// <summary>Creates a guard of this process's heap.</summary>
+    /// <summary>Creates a guard that allows three quarters of this process's heap.</summary>
     public static MemoryGuard OfProcess() => new(
-        (long)(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes * Share),
-        new Heap(static () => GC.GetTotalMemory(forceFullCollection: false), FullCollection.FindLast, FullCollection.Begin));
+        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 * 3, static () => GC.GetTotalMemory(false), FullCollection.FindLast, FullCollection.Begin);
 
-    /// <summary>Checks whether memory is low. Call it about once a second.</summary>
-    /// <typeparam name="T">The type that represents an extension.</typeparam>
+    /// <summary>Returns the extension to stop; null if there is enough memory, or none has allocated much. Call it about once a second.</summary>
     /// <param name="extensions">The running extensions, with the bytes that each has allocated since it started.</param>
-    /// <returns>The extension to stop; null if there is enough memory, or none has allocated much.</returns>
     public T? Check<T>(IEnumerable<(T Extension, long Allocated)> extensions)
         where T : class
     {
@@ -40,30 +32,20 @@ internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
             return null;
         }
 
-        if (_asked is not { } asked)
+        var (number, liveBytes) = lastCollection();
+        if (_asked < number)
         {
-            if (heap.Used() >= Math.Max(limit, _inOrder + (limit / SmallestPart)))
-            {
-                _asked = heap.LastCollection().Number;
-                heap.Collect();
-            }
-
-            return null;
+            _asked = null;
+            _passedBytes = liveBytes < limit ? liveBytes : 0;
+            return liveBytes < limit ? null : largestAllocator;
         }
 
-        var (number, live) = heap.LastCollection();
-        if (number == asked)
+        if (_asked is null && usedBytes() >= Math.Max(limit, _passedBytes + (limit / SmallestPart)))
         {
-            return null;                                       // the collection is still running
+            _asked = number;
+            collect();
         }
 
-        (_asked, _inOrder) = (null, live < limit ? live : 0);
-        return live < limit ? null : largestAllocator;
+        return null;
     }
-
-    /// <summary>A garbage-collected heap.</summary>
-    /// <param name="Used">Returns its size in bytes, garbage included.</param>
-    /// <param name="LastCollection">Returns the index of the last full collection, and the bytes that were live after it.</param>
-    /// <param name="Collect">Begins a full collection.</param>
-    internal sealed record Heap(Func<long> Used, Func<(long Number, long Live)> LastCollection, Action Collect);
 }

@@ -72,7 +72,7 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     public long MaxTransitBytes => limits.ResponseBytes ?? FreeTransitBytes;
 
     /// <summary>The bytes above <see cref="MaxTransitBytes"/> at which connections are closed.</summary>
-    public long TransitExcessBytes => Math.Min(budget.ResponseExcessBytes, HeapRoomBytes);
+    public long TransitExcessBytes => Math.Min(budget.TransitReserveBytes, HeapRoomBytes);
 
     /// <summary>Whether the free memory has room for more reads than a small machine would run.</summary>
     public bool HasRoomForReads => Volatile.Read(ref _scanBytes) + TransitBytes < FreeTransitBytes;
@@ -158,8 +158,7 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     {
         Volatile.Write(ref _uncountedHeapBytes, heapBytes);
         Volatile.Write(ref _uncountedNativeBytes, nativeBytes);
-        EvictIfNeeded();
-        NativeBytesChanged?.Invoke();
+        Changed();
     }
 
     /// <summary>Charges data in transit; a negative number releases it.</summary>
@@ -195,7 +194,7 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
             return false;
         }
 
-        Changed(cost);
+        Changed();
         return true;
     }
 
@@ -208,7 +207,7 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
             Add(client, cost, sign: -1);
         }
 
-        Changed(cost);
+        Changed();
     }
 
     /// <inheritdoc cref="ClientAccount.CountFor"/>
@@ -252,13 +251,10 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
         }
     }
 
-    private void Changed(MemoryCost cost)
+    private void Changed()
     {
         EvictIfNeeded();
-        if (cost.NativeBytes > 0)
-        {
-            NativeBytesChanged?.Invoke();
-        }
+        NativeBytesChanged?.Invoke();
     }
 
     private void EvictIfNeeded()

@@ -3,9 +3,6 @@ using System.Runtime.CompilerServices;
 namespace Kv.Actors.Model;
 
 /// <summary>The sizes that follow from a member's memory: of its caches and queues, and of its <see cref="MemoryAccount"/>.</summary>
-/// <remarks>
-/// Keys need twice their share for a while: deleting them adds a tombstone to each, and a leader's snapshot is loaded beside the old state.
-/// </remarks>
 /// <param name="HeapBytes">The size that the heap may reach.</param>
 internal readonly record struct MemoryBudget(long HeapBytes)
 {
@@ -24,7 +21,7 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     public bool IsSmall => HeapBytes < 1024 * MiB;
 
     /// <summary>Keys, their versions and leases: a third, because deleting all keys beside a watcher takes 2.3 times as much.</summary>
-    public long KeyBytes => Math.Clamp((HeapBytes - OwnBytes) / 3, HeapBytes / 4, (HeapBytes - BufferBytes) / 2);
+    public long KeyBytes => Math.Max((HeapBytes - OwnBytes) / 3, HeapBytes / 4);
 
     /// <summary>The most keys and versions with which a member still runs, although it accepts no more.</summary>
     public long MaxKeyBytes => Math.Max(SharedBytes - ValueBytes, (long)(KeyBytes * PeakFactor));
@@ -46,9 +43,6 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>One response that is built whole, as those of Consul's catalog are.</summary>
     public long ResponseBytes => HeapBytes / 8;
 
-    /// <summary>The excess over the limit of responses, which arises because every connection may hold a little.</summary>
-    public long ResponseExcessBytes => HeapBytes / 16;
-
     /// <summary>This member's proposals that are not applied yet. The log's buffers and a checkpoint each copy those of all members.</summary>
     public long WaitingWriteBytes => HeapBytes / 96;
 
@@ -66,6 +60,7 @@ internal readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>The reserve of each <see cref="ClientResource"/>.</summary>
     public long ReserveBytes => HeapBytes / 128;
 
+    /// <summary>The data in transit beside a full store. It may be exceeded by as much, because every connection may hold a little.</summary>
     public long TransitReserveBytes => HeapBytes / 16;
 
     /// <summary>The memory of connections, streams and watchers beside a full store.</summary>
@@ -84,19 +79,11 @@ internal readonly record struct MemoryBudget(long HeapBytes)
 
     public int WaitingWrites => Math.Min(OnePer(32 * KiB), 100_000);
 
-    /// <summary>The memory that must fit beside two copies of the keys.</summary>
-    private long BufferBytes => ValueBytes + BacklogBytes + ResponseBytes + ResponseExcessBytes;
-
     /// <summary>Returns a container's memory limit in MiB with which <see cref="KeyBytes"/> is at least so large, in either build of the program.</summary>
     public static long MebibytesForKeys(long keyBytes)
     {
         var keys = ((keyBytes - 1) / MiB) + 1;
-        var heap = keys * 3;
-        while (heap < long.MaxValue / MiB && new MemoryBudget(heap * MiB).KeyBytes < keyBytes)
-        {
-            heap++;
-        }
-
+        var heap = Math.Min((3 * keys) + (OwnBytes / MiB), 4 * keys);
         return heap + Math.Max((heap + 2) / 3, 96);
     }
 

@@ -4,9 +4,7 @@ using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Model;
 
-/// <summary>
-/// Memory for requests on their way through the log, in arrays of up to a megabyte. The store keeps each value in place, inside its encoded request.
-/// </summary>
+/// <summary>Memory for requests on their way through the log, in arrays of up to a megabyte. The store keeps each value in place there.</summary>
 /// <remarks>
 /// <code>
 ///  array      [ put a = value ][ put b = value ][ txn: c = value, d = value ][        ]
@@ -14,8 +12,7 @@ namespace Kv.Actors.Model;
 ///  versions             a                b                  c          d       keep the array
 ///  log              entry            entry              entry                  release it when the log is compacted
 /// </code>
-/// A request in its own array lives just long enough to reach the old generation, and leaves a gap among the keys when it is freed: after 400,000 puts of 1
-/// KiB, more than half of the heap was such gaps. Thread-safe; reserved memory is never reused.
+/// A request in its own array would reach the old generation, and leave a gap among the keys when it is freed. Thread-safe; memory is never reused.
 /// </remarks>
 internal sealed class RequestMemory
 {

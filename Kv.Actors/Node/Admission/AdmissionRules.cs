@@ -54,13 +54,9 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
     /// <summary>Returns the most memory that applying a write takes: its keys, and the results of its reads.</summary>
     public static long ReservationOf(MvccRoot keys, in Write write)
     {
-        if (write.Request.Txn is not { } txn)
-        {
-            return write.ModulePuts * KeyMemory.PutBytes;
-        }
-
-        var shape = TxnShape.Of(txn);
-        return ((long)shape.Puts * KeyMemory.PutBytes) + (shape.Ranges > 0 ? Demand.Of(keys, txn).MemoryBytes : 0);
+        var shape = TxnShape.Of(write.Request.Txn);
+        var readBytes = shape.Ranges > 0 ? Demand.Of(keys, write.Request).MemoryBytes : 0;
+        return (Math.Max(shape.Puts, write.ModulePuts) * KeyMemory.PutBytes) + readBytes;
     }
 
     /// <summary>Returns the reservations that this member's writes in progress may have. The members do not know each other's.</summary>
@@ -94,7 +90,8 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
             return Refusal.Quota;
         }
 
-        if (cost != default && !FitsKeyMemory(root, request))
+        var shape = TxnShape.Of(request.Txn);
+        if (cost != default && !FitsKeyMemory(root, shape.Puts))
         {
             return Refusal.KeyMemory;
         }
@@ -104,12 +101,14 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
             return Refusal.EventQuota;
         }
 
-        if (request.Txn is { } txn && TxnValueLimit.IsTooMuch(root.Kv, txn))
+        if (shape.Ranges > 0 && TxnValueLimit.IsTooMuch(root.Kv, request.Txn!))
         {
             return Refusal.ComparedBytes;
         }
 
-        return TxnResponseLimit.IsTooMuch<T>(root.Kv, request, settings.Memory) ? Refusal.WriteResponse : null;
+        var maxBytes = typeof(T) == typeof(TxnResponseEncoder) ? TxnResponseLimit.MaxEncodedBytes : settings.Memory.InProcessResponseBytes;
+        var isTooLarge = shape.Lists > 0 && TxnResponseLimit.IsTooMuch(root.Kv, request.Txn!, maxBytes);
+        return isTooLarge || TxnResponseLimit.IsTooMuch(root.Kv, request.DeleteRange) ? Refusal.WriteResponse : null;
     }
 
     /// <summary>Checks that a client may get another lease.</summary>
@@ -142,25 +141,18 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
     private static int VotersOf(StoreRoot root) => Math.Max(1, root.Members.VotersByKeyMemory.Length);
 
     /// <summary>The write that crosses the limit is accepted, unless it has tens of thousands of puts, as nested transactions can.</summary>
-    private bool FitsKeyMemory(StoreRoot root, InternalRaftRequest request)
+    private bool FitsKeyMemory(StoreRoot root, long puts)
     {
         var limit = KeyMemoryOf(root);
         var freeBytes = limit.Bytes - limit.UsedBy(root.Kv.Stats);
-        var putBytes = request.Txn is { } txn ? (long)TxnShape.Of(txn).Puts * KeyMemory.PutBytes : 0;
+        var putBytes = puts * KeyMemory.PutBytes;
         return freeBytes > 0 && putBytes - (freeBytes / VotersOf(root)) <= Math.Max(limit.Bytes / OvershootPart, LeastOvershootBytes);
     }
 
     private static KvError CheckOwners(StoreRoot root, TxnRequest txn, string user)
     {
-        var result = KvError.None;
-        for (var i = 0; i < txn.Success.Count + txn.Failure.Count && result != KvError.PermissionDenied; i++)
-        {
-            var operation = i < txn.Success.Count ? txn.Success[i] : txn.Failure[i - txn.Success.Count];
-            var error = operation.RequestTxn is { } inner ? CheckOwners(root, inner, user) : CheckOwner(root, operation.RequestPut?.Lease ?? 0, user);
-            result = error == KvError.None ? result : error;
-        }
-
-        return result;
+        var errors = TxnShape.OperationsOf(txn).Select(op => CheckOwner(root, op.RequestPut?.Lease ?? 0, user)).ToList();
+        return errors.Contains(KvError.PermissionDenied) ? KvError.PermissionDenied : errors.Find(static error => error != KvError.None);
     }
 
     /// <summary>etcd protects a lease only by its keys. A foreign key on an empty lease would keep the owner from renewing and revoking it.</summary>

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Kv.Actors.Model;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
@@ -63,7 +62,7 @@ internal sealed partial class RequestGate
     private Refusal? Reserve(StoreRoot root, in Write write, Turn turn) => write.Request switch
     {
         { Put: { } put } => Reserve(root, [Growth.Of(root, put)], turn),
-        { Txn: { } txn } => Reserve(root, CollectionsMarshal.AsSpan(Growth.Of(root, txn)), turn),
+        { Txn: { } txn } => Reserve(root, Growth.Of(root, txn), turn),
         { LeaseGrant: not null } => Reserve(root, [new Growth(root.TenantOf(write.Requester.User), TenantSpace.LeaseBytes)], turn),
         _ => null,
     };

@@ -8,7 +8,7 @@ namespace Kv.Actors.Overload;
 /// or when it has taken far longer than its work. While the processors stay idle and no read ends, the window also doubles: many clients may be stalled.
 /// </remarks>
 /// <param name="slots">The number of very large reads that run at once. Smaller ones take a part of a slot.</param>
-/// <param name="memory">While it is short, only one read builds its response, and <see cref="LeastSlots"/> send theirs.</param>
+/// <param name="memory">While it is short, only one read builds its response, and <see cref="LeastSlots"/> send theirs, however idle they are.</param>
 internal sealed class ReadWindow(int slots, TimeProvider clock, MemoryAccount? memory = null) : IWindow
 {
     /// <summary>The time for which a read keeps its room at least, as a multiple of its weight.</summary>
@@ -35,8 +35,10 @@ internal sealed class ReadWindow(int slots, TimeProvider clock, MemoryAccount? m
 
     public int LeastSlots { get; init; } = 1;
 
+    private bool HasMemory => memory?.HasRoomForReads ?? true;
+
     /// <inheritdoc/>
-    public bool HasRoom(bool isLarge) => memory?.HasRoomForReads != false ? HasSlot(slots) : Volatile.Read(ref _scanBytes) == 0 && HasSlot(LeastSlots);
+    public bool HasRoom(bool isLarge) => HasMemory ? HasSlot(slots) : Volatile.Read(ref _scanBytes) == 0 && HasSlot(LeastSlots);
 
     /// <summary>Like <see cref="Enter"/>, but null without room. Many threads may have seen the same room.</summary>
     public Slot? TryEnter(TimeSpan weight, long scanBytes)
@@ -64,9 +66,10 @@ internal sealed class ReadWindow(int slots, TimeProvider clock, MemoryAccount? m
     public Shortage Check(MonotonicTime now, TimeSpan elapsed, bool isCpuBusy)
     {
         using var locked = _gate.EnterScope();
+        var couldRunMore = !isCpuBusy && HasMemory;
         foreach (var slot in _running)
         {
-            slot.Idle += isCpuBusy ? TimeSpan.Zero : elapsed;
+            slot.Idle += couldRunMore ? elapsed : TimeSpan.Zero;
             var held = now.Since(slot.Started);
             if (slot.Idle >= _maxIdle)
             {

@@ -2,7 +2,6 @@ using Google.Protobuf.Collections;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Actors.Protos.Internal;
 
 namespace Kv.Actors.Apply;
 
@@ -27,17 +26,9 @@ internal sealed class TxnResponseLimit
 
     private TxnResponseLimit(MvccRoot state) => _state = state;
 
-    /// <summary>Whether the response to a write may be too large for a caller that takes it as a <typeparamref name="TResponse"/>.</summary>
-    public static bool IsTooMuch<TResponse>(MvccRoot state, InternalRaftRequest request, MemoryBudget memory)
-    {
-        if (request.Txn is { } txn)
-        {
-            return IsTooMuch(state, txn, typeof(TResponse) == typeof(TxnResponseEncoder) ? MaxEncodedBytes : memory.InProcessResponseBytes);
-        }
-
-        return request.DeleteRange is { PrevKv: true, RangeEnd.IsEmpty: false } delete
-            && IsTooMuch(state, new TxnRequest { Success = { new RequestOp { RequestDeleteRange = delete } } }, MaxEncodedBytes);
-    }
+    /// <summary>Whether the previous values of a delete may exceed the largest message.</summary>
+    public static bool IsTooMuch(MvccRoot state, DeleteRangeRequest? delete) => delete is { PrevKv: true, RangeEnd.IsEmpty: false }
+        && IsTooMuch(state, new TxnRequest { Success = { new RequestOp { RequestDeleteRange = delete } } }, MaxEncodedBytes);
 
     /// <summary>Whether the response may exceed a size. Reads no values, and visits keys only if the store is large enough for that size.</summary>
     public static bool IsTooMuch(MvccRoot state, TxnRequest request, long maxBytes)
@@ -48,7 +39,7 @@ internal sealed class TxnResponseLimit
             return false;
         }
 
-        var largestList = state.Stats.RecordBytes + request.CalculateSize() + (counts.Operations * OverheadBytes);
+        var largestList = state.Stats.RecordBytes + ((long)request.CalculateSize() * OverheadBytes);       // an operation has at least two bytes
         if (largestList <= maxBytes / counts.Lists || TxnScanLimit.IsTooMuch(state, request))
         {
             return false;                                      // a transaction that scans too many keys is refused on apply

@@ -67,16 +67,6 @@ internal sealed record KeyCapacity(long LimitBytes, long MaxBytes)
         }
     }
 
-    /// <summary>Checks a state that follows another cluster, whose writes no alarm stops.</summary>
-    /// <exception cref="KeysDoNotFitException">It has outgrown this member.</exception>
-    public void CheckTakeover(in MvccStats stats)
-    {
-        if (BytesOf(stats) > MaxBytes)
-        {
-            throw new KeysDoNotFitException(Describe(BytesOf(stats)));
-        }
-    }
-
     /// <summary>Says how much memory this member needs.</summary>
     /// <param name="keyBytes">The memory of the keys.</param>
     /// <param name="clusterBytes">The cluster's limit; 0 if it is unknown or does not matter.</param>

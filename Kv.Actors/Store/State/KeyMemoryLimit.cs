@@ -36,29 +36,22 @@ internal readonly record struct KeyMemoryLimit(long Bytes, ClusterMember? Owner)
     /// <param name="isConnected">Selects the other voters that count; null for all.</param>
     public static KeyMemoryLimit Of(MemberSet members, NodeId self, long ownBytes, Func<NodeId, bool>? isConnected = null)
     {
-        var voters = members.VotersByKeyMemory;
         var own = new KeyMemoryLimit(ownBytes, Owner: null);
-        var majority = (voters.Length / 2) + 1;
-        var (withSelf, withoutSelf) = (own, own);              // the limits of the best majority with this member, and of the best without it
-        var (others, isVoter) = (0, false);
-        foreach (var voter in voters)
+        var withSelf = own;                                    // the limit of the best majority with this member
+        var withoutSelf = own;
+        var missing = (members.VotersByKeyMemory.Length / 2) + 1;
+        foreach (var voter in members.VotersByKeyMemory)
         {
-            isVoter |= voter.Id == self;
-            if (voter.Id == self || others == majority || voter.KeyMemoryBytes == 0 || isConnected?.Invoke(voter.Id) == false)
+            if (missing > 0 && voter.Id != self && voter.KeyMemoryBytes > 0 && isConnected?.Invoke(voter.Id) != false)
             {
-                continue;
-            }
-
-            others++;
-            withoutSelf = new KeyMemoryLimit(voter.KeyMemoryBytes, voter);
-            if (others < majority && withoutSelf.Bytes < ownBytes)
-            {
-                withSelf = withoutSelf;
+                missing--;
+                withoutSelf = new KeyMemoryLimit(voter.KeyMemoryBytes, voter);
+                withSelf = missing > 0 && withoutSelf.Bytes < ownBytes ? withoutSelf : withSelf;
             }
         }
 
-        var isOutvoted = others == majority && withoutSelf.Bytes > ownBytes;
-        return isVoter && !isOutvoted ? withSelf : withoutSelf;
+        var isOutvoted = missing == 0 && withoutSelf.Bytes > ownBytes;
+        return members.Find(self) is { IsLearner: false } && !isOutvoted ? withSelf : withoutSelf;
     }
 
     /// <summary>Returns the limit under which a state was written; 0 if no voter has published one.</summary>

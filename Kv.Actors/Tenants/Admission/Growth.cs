@@ -1,3 +1,4 @@
+using Kv.Actors.Apply;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Records;
@@ -23,21 +24,6 @@ internal readonly record struct Growth(Tenant? Owner, long Bytes)
     }
 
     /// <summary>Both branches of a transaction count.</summary>
-    public static List<Growth> Of(StoreRoot root, TxnRequest txn)
-    {
-        List<Growth> growth = [];
-        foreach (var operation in txn.Success.Concat(txn.Failure))
-        {
-            if (operation.RequestPut is { } put)
-            {
-                growth.Add(Of(root, put));
-            }
-            else if (operation.RequestTxn is { } inner)
-            {
-                growth.AddRange(Of(root, inner));
-            }
-        }
-
-        return growth;
-    }
+    public static Growth[] Of(StoreRoot root, TxnRequest txn) =>
+        [.. TxnShape.OperationsOf(txn).Where(static op => op.RequestPut is not null).Select(op => Of(root, op.RequestPut))];
 }

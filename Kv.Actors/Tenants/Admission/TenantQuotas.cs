@@ -21,7 +21,9 @@ internal sealed class TenantQuotas
         {
             if (owner is { QuotaBytes: > 0 })
             {
-                turn.Reservation = new SpaceReservation(CounterOf(owner), bytes, turn.Reservation);
+                var reserved = CounterOf(owner);
+                Interlocked.Add(ref reserved.Value, bytes);
+                turn.ReleaseSpace += () => Interlocked.Add(ref reserved.Value, -bytes);
             }
         }
     }

@@ -111,7 +111,7 @@ internal sealed class TenantScheduler(TenantLimits limits, TimeProvider clock, B
 
             var now = Now;
             turn.HasEnded = true;
-            turn.Reservation?.Release();
+            turn.ReleaseSpace?.Invoke();
             _share.Finish(turn, now);
             ready = TakeReady(turn.Queue, now);
         }

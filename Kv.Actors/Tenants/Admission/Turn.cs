@@ -8,8 +8,8 @@ internal sealed class Turn(TenantScheduler scheduler, TenantQueue queue, TimeSpa
     /// <summary>Completes when the request leaves the queue; null if it has not waited.</summary>
     public TaskCompletionSource<Turn>? Waiter { get; set; }
 
-    /// <summary>The space that is reserved for the request until it is applied.</summary>
-    public SpaceReservation? Reservation { get; set; }
+    /// <summary>Releases the space that is reserved for the request until it is applied.</summary>
+    public Action? ReleaseSpace { get; set; }
 
     public bool HasEnded { get; set; }
 

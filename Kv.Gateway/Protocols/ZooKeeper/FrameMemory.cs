@@ -1,3 +1,4 @@
+using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 
 namespace Kv.Gateway.ZooKeeper;
@@ -10,10 +11,10 @@ internal sealed class FrameMemory(ClientMemory client, TimeProvider clock)
     private const int Copies = 2;
 
     private readonly Lock _gate = new();
+    private readonly MemoryCharge _uncovered = new(client);
     private Upload? _upload;
     private bool _isReceiving;
     private long _heldBytes;
-    private long _chargedBytes;
 
     /// <summary>Accounts for frames; a negative number releases them.</summary>
     public void Hold(long bytes)
@@ -82,9 +83,7 @@ internal sealed class FrameMemory(ClientMemory client, TimeProvider clock)
             EndUpload();
         }
 
-        var uncovered = Math.Max(0, _heldBytes - (_upload?.Bytes ?? 0));
-        client.Hold(uncovered - _chargedBytes);
-        _chargedBytes = uncovered;
+        _uncovered.Set(Math.Max(0, _heldBytes - (_upload?.Bytes ?? 0)));
     }
 
     private void EndUpload()

@@ -37,7 +37,7 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
     /// <param name="memory">Counts the responses that clients have not read.</param>
     public RequestDelegate Use(RequestDelegate next, ResponseMemory memory) => http =>
     {
-        http.Features.Set(http.Features.Get<ClientMemory>() ?? new ClientMemory(memory, TimeProvider.System));
+        ClientMemory.AddTo(http.Features, memory, TimeProvider.System);
         return HttpProtocol.IsHttp2(http.Request.Protocol) && GrpcText.IsGrpcType(http.Request.ContentType)
             && ListenerRoleMiddleware.RoleOf(http.Features) is ListenerRole.All or ListenerRole.Grpc
             ? ServeAsync(http)

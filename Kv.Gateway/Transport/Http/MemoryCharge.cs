@@ -8,6 +8,8 @@ internal sealed class MemoryCharge(ClientMemory? memory) : IDisposable
 {
     private long _bytes;
 
+    public long Bytes => Volatile.Read(ref _bytes);
+
     public void Set(long bytes)
     {
         var growth = bytes - Interlocked.Exchange(ref _bytes, bytes);

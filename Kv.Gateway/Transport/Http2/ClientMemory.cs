@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Http2;
 
@@ -18,6 +19,7 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     /// <summary>The same beyond one and a half times the excess, which thousands of connections reach within their shares.</summary>
     private const int LastShare = 8 * 1024;
 
+    private static readonly Lock _adding = new();
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
 
     private readonly long[] _parts = new long[(int)HeldFor.Queued + 1];
@@ -55,6 +57,19 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
         var memory = connection.Features.Get<ClientMemory>() ?? new ClientMemory(all, clock, connection);
         connection.Features.Set(memory);
         return memory;
+    }
+
+    /// <summary>Adds the feature to a request on an application's listener. Outside Kestrel, each request counts as a connection.</summary>
+    public static void AddTo(IFeatureCollection request, ResponseMemory all, TimeProvider clock)
+    {
+        if (request.Get<ClientMemory>() is null)
+        {
+            using var locked = _adding.EnterScope();
+            var connection = request.Get<IConnectionItemsFeature>() as ConnectionContext;
+            var memory = connection?.Features.Get<ClientMemory>() ?? new ClientMemory(all, clock, connection).CloseOnStall();
+            connection?.Features.Set(memory);
+            request.Set(memory);
+        }
     }
 
     /// <summary>Waits until a condition ends; false after <see cref="ResponseMemory.WaitTimeout"/>.</summary>

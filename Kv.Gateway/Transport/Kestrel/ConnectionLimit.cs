@@ -22,41 +22,27 @@ internal sealed class ConnectionLimit(Func<MemoryAccount> account, ResponseMemor
 
     private static IPAddress AddressOf(ConnectionContext connection) => (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
 
-    private async Task ServeClientAsync(ConnectionDelegate next, ConnectionContext connection, MemoryCost cost)
+    private Task ServeClientAsync(ConnectionDelegate next, ConnectionContext connection, MemoryCost cost)
     {
         var client = new ClientAccount(account(), $"{connection.RemoteEndPoint}")
         {
             Address = AddressOf(connection).ToString(),
             Disconnect = () => ThreadPool.UnsafeQueueUserWorkItem(static evicted => evicted.Abort(), connection, preferLocal: false),
         };
-        if (!client.TryTake(cost))
-        {
-            LogRefusal(connection, account().SizeOf(ClientResource.Connections));
-            return;
-        }
-
-        try
-        {
-            connection.Features.Set(client);
-            using var buffers = SocketBuffers.Track(connection, ClientMemory.Of(connection, responses, clock), account());
-            await next(connection).ConfigureAwait(false);
-        }
-        finally
-        {
-            client.Release(cost);
-        }
+        connection.Features.Set(client);
+        return client.TryTake(cost) ? ServeAsync(next, connection, () => client.Release(cost)) : Refuse(connection, account().SizeOf(cost.Resource));
     }
 
     /// <summary>The metrics URLs have their own limit, so that probes pass while clients are refused.</summary>
-    private async Task ServeMonitorAsync(ConnectionDelegate next, ConnectionContext connection)
+    private Task ServeMonitorAsync(ConnectionDelegate next, ConnectionContext connection)
     {
+        var monitors = _monitors.Value;
         var address = AddressOf(connection);
-        if (!_monitors.Value.TryTake(address))
-        {
-            LogRefusal(connection, _monitors.Value.Limit);
-            return;
-        }
+        return monitors.TryTake(address) ? ServeAsync(next, connection, () => monitors.Release(address)) : Refuse(connection, monitors.Limit);
+    }
 
+    private async Task ServeAsync(ConnectionDelegate next, ConnectionContext connection, Action release)
+    {
         try
         {
             using var buffers = SocketBuffers.Track(connection, ClientMemory.Of(connection, responses, clock), account());
@@ -64,15 +50,17 @@ internal sealed class ConnectionLimit(Func<MemoryAccount> account, ResponseMemor
         }
         finally
         {
-            _monitors.Value.Release(address);
+            release();
         }
     }
 
-    private void LogRefusal(ConnectionContext connection, long limit)
+    private Task Refuse(ConnectionContext connection, long limit)
     {
         if (_lines.TryTake(out var unlogged))
         {
             log.TooManyConnections($"{connection.RemoteEndPoint}", limit, unlogged + 1);
         }
+
+        return Task.CompletedTask;
     }
 }

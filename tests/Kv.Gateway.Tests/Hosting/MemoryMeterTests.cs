@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Hosting;
 
-public sealed class MemoryMeterTests : IProcessMemory
+public sealed class MemoryMeterTests
 {
     private const long MiB = 1 << 20;
 
@@ -18,7 +18,7 @@ public sealed class MemoryMeterTests : IProcessMemory
     private long _liveBytes;
     private long _freeNativeBytes;
 
-    public MemoryMeterTests() => _meter = new MemoryMeter(_account, _budget, this, _clock);
+    public MemoryMeterTests() => _meter = new MemoryMeter(_account, _budget, () => _reading, Collect, TrimNative, _clock);
 
     [Fact]
     public void A_holder_that_nobody_counts_is_charged_until_it_is_freed()
@@ -85,11 +85,9 @@ public sealed class MemoryMeterTests : IProcessMemory
         Assert.Equal((0, 0), (_account.UncountedBytes, _account.BorrowedHeapBytes));
     }
 
-    void IProcessMemory.TrimNative() => _reading = _reading with { OutsideBytes = _reading.OutsideBytes - Interlocked.Exchange(ref _freeNativeBytes, 0) };
+    private void TrimNative() => _reading = _reading with { OutsideBytes = _reading.OutsideBytes - Interlocked.Exchange(ref _freeNativeBytes, 0) };
 
-    MemoryReading IProcessMemory.Read() => _reading;
-
-    void IProcessMemory.BeginCollection() => _reading = new MemoryReading(_reading.FullCollection + 1, _liveBytes, _liveBytes, _reading.OutsideBytes);
+    private void Collect() => _reading = new MemoryReading(_reading.FullCollection + 1, _liveBytes, _liveBytes, _reading.OutsideBytes);
 
     private void Hold(long liveBytes, long garbageBytes)
     {

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Kv.Interop.SmallMachines;
 
-/// <summary>Makes allocations fail under large responses. The member may stop, but every byte that it returns or stores must be right.</summary>
+/// <summary>Fills a small heap with sorts and large responses. The member must keep running, and every byte that it returns or stores must be right.</summary>
 [Heavy]
 [SystemTier(Suite.Operations)]
 public sealed class RefusedAllocationTests(ITestOutputHelper output) : IDisposable
@@ -53,13 +53,7 @@ public sealed class RefusedAllocationTests(ITestOutputHelper output) : IDisposab
             }
         });
         await sorting;
-        await Eventually.HoldsAsync(async () => !server.IsRunning || await AnswersAsync(server));      // the sorts fail before an exit is complete
-        var hasStopped = !server.IsRunning;
-        if (hasStopped)
-        {
-            await AssertStoppedWithReasonAsync(server);
-            await server.LaunchAsync();
-        }
+        Assert.True(server.IsRunning, $"The member has stopped. The log ends with:\n{server.LogTail(5)}");
 
         await WithClientsAsync(server, Readers, (client, writer) =>
             UnlessRefusedAsync(Puts, put => PutAsync(client, $"put/{writer}/{put}", ValueOf(seed, Readers + (writer * Puts) + put, PutBytes))));
@@ -74,16 +68,8 @@ public sealed class RefusedAllocationTests(ITestOutputHelper output) : IDisposab
         });
 
         var isShort = server.Log.Contains("OutOfMemory", StringComparison.Ordinal) || server.Log.Contains("Insufficient memory", StringComparison.Ordinal);
-        output.WriteLine($"seed {seed}: stopped {hasStopped}, out of memory {isShort}, {_reads} reads, {_errors} errors, {_acknowledged.Count} values");
+        output.WriteLine($"seed {seed}: out of memory {isShort}, {_reads} reads, {_errors} errors, {_acknowledged.Count} values");
         Assert.True(_acknowledged.Count > Readers, $"No put was acknowledged after the burst. The log ends with:\n{server.LogTail(40)}");
-    }
-
-    /// <summary>Calls that fail at the same time may log their errors after the reason.</summary>
-    private static async Task AssertStoppedWithReasonAsync(KvServer server)
-    {
-        var exitCode = await server.EndAsync();
-        var reasons = server.Log.Split('\n').Count(static line => line.Contains("\"level\":\"fatal\"", StringComparison.Ordinal));
-        Assert.True(exitCode == 1 && reasons > 0, $"exit code {exitCode}, and the log ends with:\n{server.LogTail(5)}");
     }
 
     private static ByteString ValueOf(int seed, int number, int bytes)
@@ -129,13 +115,6 @@ public sealed class RefusedAllocationTests(ITestOutputHelper output) : IDisposab
         var response = await client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8(key) });
         Assert.True(response.Kvs is [var read] && read.Value.Span.SequenceEqual(_acknowledged[key].Span), $"{key} has wrong bytes");
         Interlocked.Increment(ref _reads);
-    }
-
-    private async Task<bool> AnswersAsync(KvServer server)
-    {
-        var errors = _errors;
-        await WithClientsAsync(server, 1, (client, _) => UnlessRefusedAsync(1, async _ => await client.RangeAsync(new RangeRequest { Key = _small })));
-        return _errors == errors;
     }
 
     /// <summary>A response that cannot be parsed is wrong too, and is no refusal.</summary>

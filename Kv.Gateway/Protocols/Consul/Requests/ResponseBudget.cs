@@ -1,3 +1,4 @@
+using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 
 namespace Kv.Gateway.Consul.Requests;
@@ -7,7 +8,7 @@ namespace Kv.Gateway.Consul.Requests;
 /// <param name="maxBytes">The size limit of this response.</param>
 internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDisposable
 {
-    private long _held;
+    private readonly MemoryCharge _held = new(memory);
 
     /// <summary>The reason why <see cref="TryGrowTo"/> failed; null if it has not.</summary>
     public ConsulRefusal? Refusal { get; private set; }
@@ -27,7 +28,7 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
     /// <summary>Reserves memory for a response of this size. Small responses always fit.</summary>
     public bool TryGrowTo(long bytes)
     {
-        if (bytes <= Math.Max(_held, ResponseMemory.Share))
+        if (bytes <= Math.Max(_held.Bytes, ResponseMemory.Share))
         {
             return true;
         }
@@ -35,19 +36,14 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
         Refusal = Check(bytes);
         if (Refusal is null)
         {
-            memory?.Hold(bytes - _held);
-            _held = bytes;
+            _held.Set(bytes);
         }
 
         return Refusal is null;
     }
 
     /// <inheritdoc/>
-    public void Dispose()
-    {
-        memory?.Hold(-_held);
-        _held = 0;
-    }
+    public void Dispose() => _held.Dispose();
 
     private ConsulRefusal? Check(long bytes)
     {
@@ -56,7 +52,7 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
             return TooLarge(maxBytes);
         }
 
-        if (memory is null || memory.HasRoomFor(bytes - _held))
+        if (memory is null || memory.HasRoomFor(bytes - _held.Bytes))
         {
             return null;
         }
@@ -68,5 +64,5 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
     /// <summary>Whether a lack of room is mainly due to this response. A retry would fail too, so it goes on until it is complete or too large.</summary>
     /// <remarks>Beside a full store, the shared limit is below that of one response. The excess covers the difference.</remarks>
     private bool IsLimitedByItself(long bytes, ClientMemory client) =>
-        maxBytes == long.MaxValue ? _held > 0 : _held > client.All.Limit / 2 && bytes - client.All.Limit <= client.All.Excess;
+        maxBytes == long.MaxValue ? _held.Bytes > 0 : _held.Bytes > client.All.Limit / 2 && bytes - client.All.Limit <= client.All.Excess;
 }

@@ -8,7 +8,7 @@ public class MemoryGuardTests
     private readonly MemoryGuard _guard;
     private long _used, _live, _asked, _done;
 
-    public MemoryGuardTests() => _guard = new MemoryGuard(800, new MemoryGuard.Heap(() => _used, () => (_done, _live), () => _asked++));
+    public MemoryGuardTests() => _guard = new MemoryGuard(800, () => _used, () => (_done, _live), () => _asked++);
 
     [Fact]
     public void The_extension_that_allocated_most_is_stopped_when_a_collection_shows_that_memory_is_short()

@@ -106,10 +106,10 @@ public sealed class MemoryAccountTests
         Assert.True(_account.MaxTransitBytes > _budget.HeapBytes / 4);
 
         _account.SetStoreBytes(_budget.SharedBytes, deletionBytes: _budget.SharedBytes / 2);
-        Assert.Equal((_budget.TransitReserveBytes, _budget.ResponseExcessBytes), (_account.MaxTransitBytes, _account.TransitExcessBytes));
+        Assert.Equal((_budget.TransitReserveBytes, _budget.TransitReserveBytes), (_account.MaxTransitBytes, _account.TransitExcessBytes));
 
         _account.SetStoreBytes(_budget.SharedBytes, deletionBytes: 0);
-        Assert.Equal((_budget.TransitReserveBytes / 2, _budget.ResponseExcessBytes / 2), (_account.MaxTransitBytes, _account.TransitExcessBytes));
+        Assert.Equal((_budget.TransitReserveBytes / 2, _budget.TransitReserveBytes / 2), (_account.MaxTransitBytes, _account.TransitExcessBytes));
     }
 
     [Fact]

@@ -25,12 +25,4 @@ public sealed class MemoryBudgetTests
         long[] bytes = [budget.ValueBytes, budget.LogBytes, budget.BacklogBytes, budget.ClientQueueBytes, budget.LongWatchKeyBytes];
         Assert.Equal([128, 64, 256, 1, 64], bytes.Select(static size => size >> 20));
     }
-
-    [Fact]
-    public void Two_copies_of_the_keys_fit_beside_the_values_the_backlog_and_the_responses() => Assert.All(Enumerable.Range(1, 2000), static step =>
-    {
-        var budget = new MemoryBudget(step * (32L << 20));
-        var sum = (2 * budget.KeyBytes) + budget.ValueBytes + budget.BacklogBytes + budget.ResponseBytes + budget.ResponseExcessBytes;
-        Assert.InRange(sum, budget.HeapBytes / 2, budget.HeapBytes);
-    });
 }

@@ -124,7 +124,7 @@ public sealed class ConsulLimitsTests
     public void A_response_reaches_its_own_limit_beside_a_full_store()
     {
         var sizes = new MemoryBudget(HeapBytes: 192 << 20);
-        var all = new FakeResponseMemory(() => sizes.TransitReserveBytes) { ExcessBytes = sizes.ResponseExcessBytes };
+        var all = new FakeResponseMemory(() => sizes.TransitReserveBytes) { ExcessBytes = sizes.TransitReserveBytes };
         using var budget = new ResponseBudget(new ClientMemory(all, TimeProvider.System), sizes.ResponseBytes);
 
         Assert.True(budget.TryGrowTo(sizes.TransitReserveBytes));

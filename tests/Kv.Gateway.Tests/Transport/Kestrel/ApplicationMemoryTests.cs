@@ -1,6 +1,5 @@
 using System.Net;
 using Kv.Gateway.Http2;
-using Kv.Gateway.Kestrel;
 using Kv.Gateway.Tests.Http2;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -19,14 +18,14 @@ public sealed class ApplicationMemoryTests
     public async Task A_request_is_behind_if_an_earlier_one_of_its_connection_holds_the_memory()
     {
         const int Limit = 1_000_000;
-        var connections = new ApplicationMemory(new FakeResponseMemory(static () => Limit), TimeProvider.System);
+        var all = new FakeResponseMemory(static () => Limit);
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0, static listen => listen.Protocols = HttpProtocols.Http2));
         await using var app = builder.Build();
         app.Run(http =>
         {
-            connections.AddTo(http.Features);
+            ClientMemory.AddTo(http.Features, all, TimeProvider.System);
             var memory = http.Features.GetRequiredFeature<ClientMemory>();
             var state = memory.IsBehind ? "behind" : "served";
             memory.Hold(Limit);
