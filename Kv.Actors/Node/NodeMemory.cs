@@ -30,6 +30,7 @@ internal static class NodeMemory
         if (files.LeastMemoryBytes < files.MemoryBytes && member.Checkpoints.Segments.Values is { } values)
         {
             values.ShrinksTo = () => account.IsShort ? files.LeastMemoryBytes : null;
+            values.IsMemoryFull = () => account.IsFull;
         }
 
         var bufferBytes = BufferBytes(settings);

@@ -56,7 +56,7 @@ internal static class HeapLimit
         return hasCompiler ? Math.Min(heap, besideCompiler) : heap;
     }
 
-    /// <summary>Keeps the heap smaller while an account's connections need more memory than there is outside it.</summary>
+    /// <summary>Keeps the heap smaller while connections need more memory than there is outside it. A full heap gets some of the room that they leave.</summary>
     public static void Follow(MemoryAccount account, long heapBytes)
     {
         if (_isFixed)
@@ -70,7 +70,8 @@ internal static class HeapLimit
         account.NativeBytesChanged = () =>
         {
             using var locked = gate.EnterScope();
-            var needed = Math.Min((account.BorrowedHeapBytes + step - 1) / step, Steps / 4 * 3);
+            var mayGrow = ControlGroup.LimitAtStart > 0 && (taken < 0 ? account.IsShort : account.IsFull);
+            var needed = Math.Clamp((long)Math.Ceiling((double)account.BorrowedHeapBytes / step), mayGrow ? -Steps / 10 : 0, Steps / 4 * 3);
             if (needed <= taken && needed >= taken - 1)        // one step is kept, so that the limit does not change with each connection
             {
                 return;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Persistence.Bolt;
 
@@ -308,7 +309,7 @@ public sealed class BoltWriter
 
             if (needed > _data.Length)
             {
-                Array.Resize(ref _data, (int)Math.Max(needed, Math.Min(_data.Length * 2L, 1 << 20)));
+                LargeArrays.Resize(ref _data, (int)Math.Max(needed, Math.Min(_data.Length * 2L, 1 << 20)));
             }
 
             _elements[Count++] = (key.Length, valueBytes, flagsOrChild);

@@ -19,7 +19,7 @@ namespace Kv.Persistence.Wal;
 internal sealed class WalLog : IDisposable
 {
     private const int PageBytes = 4096;
-    private const int KeptPagesBytes = 4 << 20;
+    private const int MaxWriteBytes = 512 << 10;
     private const int LargeWriteBytes = 8 << 10;
     private const int PrepareAfterBytes = 64 << 10;
     private readonly IDisk _disk;
@@ -223,7 +223,11 @@ internal sealed class WalLog : IDisposable
         var clock = _options.Clock;
         var start = clock.GetTimestamp();
         _writes = (_writes.Count + 1, _writes.Bytes + run.Length);
-        WritePages(run);
+        for (var done = 0; done < run.Length;)
+        {
+            done += WritePages(run[done..], _next.Offset + done);
+        }
+
         var written = clock.GetTimestamp();
         _file!.Sync();
         lock (_ends)
@@ -239,15 +243,17 @@ internal sealed class WalLog : IDisposable
     /// A page that is written whole need not be read first, and only that page becomes dirty. A partial write into memory that a large write had filled makes
     /// Linux count up to a megabyte as dirty, and possibly write it. The page's existing content is rewritten unchanged, so a torn write cannot harm it.
     /// </remarks>
-    private void WritePages(ReadOnlySpan<byte> run)
+    /// <returns>The number of bytes that it has taken.</returns>
+    private int WritePages(ReadOnlySpan<byte> rest, long offset)
     {
-        var page = _next.Offset & ~(PageBytes - 1L);
-        var held = (int)(_next.Offset - page);
+        var page = offset & ~(PageBytes - 1L);
+        var held = (int)(offset - page);
+        var run = rest[..Math.Min(rest.Length, MaxWriteBytes - held)];
         var used = held + run.Length;
         var whole = (int)Math.Min((used + PageBytes - 1) & ~(PageBytes - 1), _fileBytes - page);
         if (_pages.Length < whole)
         {
-            LargeArrays.Resize(ref _pages, Math.Max(whole, Math.Min(_pages.Length * 2, KeptPagesBytes)));
+            LargeArrays.Resize(ref _pages, MaxWriteBytes);
         }
 
         run.CopyTo(_pages.AsSpan(held));
@@ -255,10 +261,7 @@ internal sealed class WalLog : IDisposable
         _file!.Write(_pages.AsSpan(0, whole), page);
         var last = used & ~(PageBytes - 1);
         _pages.AsSpan(last, used - last).CopyTo(_pages);
-        if (_pages.Length > KeptPagesBytes)
-        {
-            LargeArrays.Resize(ref _pages, PageBytes);
-        }
+        return run.Length;
     }
 
     /// <summary>Prepares writing at <see cref="Next"/> by reading the existing content of the last page.</summary>
@@ -284,7 +287,7 @@ internal sealed class WalLog : IDisposable
 
         Span<byte> seal = stackalloc byte[WalRecord.Size(0)];
         WalRecord.Complete(seal, 0, WalRecord.SealType, 0, _next);
-        WritePages(seal);
+        WritePages(seal, _next.Offset);
         _file!.Sync();
         _file.Dispose();
         (_hasLargeWrites, _writes) = (_writes.Bytes / Math.Max(_writes.Count, 1) >= LargeWriteBytes, default);

@@ -17,7 +17,7 @@ namespace Kv.Persistence.Wal;
 /// </remarks>
 public sealed class WalWriter : IDisposable
 {
-    private const int KeptBufferBytes = 4 << 20;
+    private const int KeptBufferBytes = 4 << 20, SmallBufferBytes = 1 << 20;
     private const int KeptWaiters = 1024;
     private readonly WalLog _log;
     private readonly WalOptions _options;
@@ -339,7 +339,8 @@ public sealed class WalWriter : IDisposable
         }
 
         _committing.Clear();
-        if (_writing.Length > KeptBufferBytes)
+        var isMostlyUnused = _writing.Length > SmallBufferBytes && _writingBytes < _writing.Length / 16;
+        if (_writing.Length > KeptBufferBytes || isMostlyUnused)
         {
             _writing = GC.AllocateUninitializedArray<byte>(64 << 10);
         }

@@ -47,8 +47,8 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     /// <summary>Called when <see cref="BorrowedHeapBytes"/> may have changed.</summary>
     public Action? NativeBytesChanged { get; set; }
 
-    /// <summary>The bytes by which the heap must stay below its limit, because connections take more than the room outside it.</summary>
-    public long BorrowedHeapBytes => Math.Max(0, _nativeBytes + _uncountedNativeBytes + _socketBytes - budget.NativeBytes);
+    /// <summary>The bytes by which connections exceed the room outside the heap, which must then stay below its limit. Negative if they leave room.</summary>
+    public long BorrowedHeapBytes => _nativeBytes + _uncountedNativeBytes + _socketBytes - budget.NativeBytes;
 
     /// <summary>The size of the account.</summary>
     public long TotalBytes => budget.SharedBytes + OutsideBytes;
@@ -82,6 +82,9 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
 
     /// <summary>Whether the cache must shrink. That takes a moment, so it begins while an eighth is still free.</summary>
     public bool IsShort => IsShortWith(_cacheBytes);
+
+    /// <summary>Whether the memory is really in use, and not just reserved for deletions. Buffers then shrink too, and writes become slower.</summary>
+    public bool IsFull => HeapRoomBytes <= budget.TransitReserveBytes;
 
     /// <summary>The first uncounted bytes outside the heap only lower the heap limit, at the cost of the garbage collector's reserve.</summary>
     private long ChargedNativeBytes => Math.Max(0, _uncountedNativeBytes - (budget.HeapBytes / 8));

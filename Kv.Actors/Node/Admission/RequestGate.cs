@@ -51,6 +51,7 @@ internal sealed partial class RequestGate
         _writeWindow = new WriteWindow(member.Waiting, settings.MaxWaitingProposals, settings.Memory.WaitingWriteBytes, shared.Clock)
         {
             IsOverloaded = () => _writeQueue!.IsOverloaded,
+            IsMemoryFull = () => _setup.Memory.IsFull,
             FindShortage = FindWriteShortage,
             MaxReservedBytes = () => Decisions.MaxReservedBytes(Root),
         };

@@ -29,6 +29,9 @@ internal sealed class WriteWindow(ProposalTable proposals, int maxProposals, lon
 
     public Func<bool> IsOverloaded { get; init; } = static () => false;
 
+    /// <summary>Whether fewer large writes must be in progress. The log, its buffers and the store each have a copy of them.</summary>
+    public Func<bool> IsMemoryFull { get; init; } = static () => false;
+
     /// <summary>Finds the resource that writes wait for while the thread pool has time.</summary>
     public Func<Shortage> FindShortage { get; init; } = static () => Shortage.Disk;
 
@@ -41,7 +44,7 @@ internal sealed class WriteWindow(ProposalTable proposals, int maxProposals, lon
     private bool IsFull => Volatile.Read(ref _runningTicks) >= Volatile.Read(ref _sizeTicks);
 
     /// <summary>One large write always fits, so that many small ones cannot keep it out.</summary>
-    private bool HasBytes => proposals.Bytes < maxBytes || proposals.LargeCount == 0;
+    private bool HasBytes => proposals.Bytes < (IsMemoryFull() ? maxBytes / 8 : maxBytes) || proposals.LargeCount == 0;
 
     /// <summary>One write always fits, because only its answer shows that the failed ones are over.</summary>
     private bool CanReserve => Volatile.Read(ref _reservedBytes) is var bytes && (bytes == 0 || bytes + Volatile.Read(ref _lostBytes) < MaxReservedBytes());

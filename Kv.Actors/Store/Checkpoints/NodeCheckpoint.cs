@@ -47,7 +47,7 @@ internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, 
     public static void WriteRaft(BoltWriter writer, RaftEvent.Checkpoint raft)
     {
         writer.BeginBucket(RaftBucket);
-        writer.Add(StateKey, RaftWire.Encode(raft));
+        RaftWire.Write(raft, writer.Reserve(StateKey, RaftWire.Size(raft)));
         writer.EndBucket();
     }
 

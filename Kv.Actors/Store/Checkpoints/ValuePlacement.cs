@@ -53,6 +53,9 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <summary>Returns a smaller size of the values in memory while the member needs the rest; otherwise null.</summary>
     public Func<long?> ShrinksTo { get; set; } = static () => null;
 
+    /// <summary>Whether the member has no room for a backlog of unmoved values.</summary>
+    public Func<bool> IsMemoryFull { get; set; } = static () => false;
+
     /// <summary>The size of the values that may stay in memory now.</summary>
     public long MemoryBytes => ShrinksTo() ?? memoryBytes;
 
@@ -140,7 +143,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
                 _isMovingToLog = false;
             });
         }
-        else if (_unmoved >= (isReplay ? MemoryBytes : Math.Max(MemoryBytes, LeastBacklogBytes)))
+        else if (_unmoved >= (isReplay || IsMemoryFull() ? MemoryBytes : Math.Max(MemoryBytes, LeastBacklogBytes)))
         {
             _unmoved = 0;
             MoveToLogOrStop(root, log);                        // large writes can outpace the background work until the memory is full

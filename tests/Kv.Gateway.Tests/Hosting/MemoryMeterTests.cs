@@ -82,7 +82,7 @@ public sealed class MemoryMeterTests
 
         _meter.Measure();
 
-        Assert.Equal((0, 0), (_account.UncountedBytes, _account.BorrowedHeapBytes));
+        Assert.Equal((0, -_budget.NativeBytes), (_account.UncountedBytes, _account.BorrowedHeapBytes));
     }
 
     private void TrimNative() => _reading = _reading with { OutsideBytes = _reading.OutsideBytes - Interlocked.Exchange(ref _freeNativeBytes, 0) };

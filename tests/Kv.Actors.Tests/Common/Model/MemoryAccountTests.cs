@@ -107,8 +107,10 @@ public sealed class MemoryAccountTests
 
         _account.SetStoreBytes(_budget.SharedBytes, deletionBytes: _budget.SharedBytes / 2);
         Assert.Equal((_budget.TransitReserveBytes, _budget.TransitReserveBytes), (_account.MaxTransitBytes, _account.TransitExcessBytes));
+        Assert.False(_account.IsFull);
 
         _account.SetStoreBytes(_budget.SharedBytes, deletionBytes: 0);
+        Assert.True(_account.IsFull);
         Assert.Equal((_budget.TransitReserveBytes / 2, _budget.TransitReserveBytes / 2), (_account.MaxTransitBytes, _account.TransitExcessBytes));
     }
 
