@@ -2,6 +2,7 @@ using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
 using Kv.Gateway.Consul.Requests;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Consul.Catalog;
 
@@ -20,7 +21,10 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
             json.Array(Selected(catalog.Nodes(), request, static node => node), static (json, node) => json.Write(node));
         }));
         routes.Add("/v1/catalog/services", "GET", request => ReadAsync(request, static _ => [_services, _plain, _nodes], (catalog, json) =>
-            WriteServices(json, Matching(Selected(catalog.Place(catalog.Services()), request, static placed => placed.Node), request)), filtered: null));
+        {
+            var selected = Selected(catalog.Place(catalog.Services()), request, static placed => placed.Node);
+            WriteServices(json, Matching(selected, request), Math.Max(request.MaxResponseBytes, MemoryBudget.OfProcess.ResponseBytes));
+        }, filtered: null));
         routes.Add("/v1/catalog/service/", "GET", request => ReadServiceAsync(request, isHealth: false));
         routes.Add("/v1/catalog/node/", "GET", request => ReadNodeAsync(request, static (json, node, services) => json.WriteNode(node, services)));
         routes.Add(
@@ -159,20 +163,19 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
 
     private static string Named(ConsulRequest request, string missing) => request.Rest is { Length: > 0 } name ? name : throw ConsulRefusal.BadRequest(missing);
 
-    private static void WriteServices(CatalogWriter json, IEnumerable<Placed> services)
+    /// <summary>Collects the tags of one service at a time.</summary>
+    private static void WriteServices(CatalogWriter json, IEnumerable<Placed> services, long maxBytes)
     {
-        var tags = new SortedDictionary<string, List<string>>(StringComparer.Ordinal);
-        var seen = new HashSet<(string Service, string Tag)>();
-        foreach (var service in services.Select(static placed => placed.Service.Record))
-        {
-            if (!tags.TryGetValue(service.Name, out var known))
-            {
-                tags.Add(service.Name, known = []);
-            }
+        var byName = services.Select(static placed => placed.Service.Record).GroupBy(static service => service.Name, static service => service.Tags ?? []);
+        var sorted = byName.OrderBy(static service => service.Key, StringComparer.Ordinal);
+        json.WriteTags(sorted.Select(service => (service.Key, DistinctTagsOf(service, maxBytes))));
+    }
 
-            known.AddRange((service.Tags ?? []).Where(tag => seen.Add((service.Name, tag))));
-        }
-
-        json.WriteTags(tags);
+    private static string[] DistinctTagsOf(IEnumerable<string[]> instances, long maxBytes)
+    {
+        const int BytesPerTag = 48;
+        var most = (int)Math.Min(maxBytes / BytesPerTag, int.MaxValue - 1);
+        var tags = LargeArrays.Allocate(instances, all => all.SelectMany(static own => own).Distinct().Take(most + 1).ToArray());
+        return tags.Length <= most ? tags : throw ResponseBudget.TooLarge(maxBytes);
     }
 }

@@ -34,12 +34,12 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter, S
     }
 
     /// <summary>Writes the tags of each service.</summary>
-    public void WriteTags(SortedDictionary<string, List<string>> services)
+    public void WriteTags(IEnumerable<(string Name, string[] Tags)> services)
     {
         json.WriteStartObject();
         foreach (var (name, tags) in services)
         {
-            WriteTexts(name, [.. tags]);
+            WriteTexts(name, tags);
         }
 
         json.WriteEndObject();

@@ -123,7 +123,15 @@ internal sealed class ConsulStore
         }
     }
 
-    public static Demand DemandOf(StoreView view, IReadOnlyList<KeyRange> ranges) => new(FirstKeyOf(ranges), ScannedKeys: ranges.Sum(view.Kv.Count));
+    /// <summary>A query of the catalog or the sessions sorts and groups their records, which takes about as much memory again.</summary>
+    public static Demand DemandOf(StoreView view, IReadOnlyList<KeyRange> ranges)
+    {
+        var firstKey = FirstKeyOf(ranges);
+        var keys = ranges.Sum(view.Kv.Count);
+        var stats = view.Kv.Stats;
+        var recordBytes = firstKey.AsSpan().StartsWith(ConsulKeys.Kv) ? 0 : stats.KeyMemoryBytes / Math.Max(1, stats.Records);
+        return new Demand(firstKey, ScannedKeys: keys, ScratchBytes: keys * recordBytes);
+    }
 
     /// <summary>Waits until the gate admits a read. Returns null if the read needs no turn.</summary>
     /// <exception cref="ConsulRefusal">The member is overloaded, or the tenant has too many waiting requests.</exception>

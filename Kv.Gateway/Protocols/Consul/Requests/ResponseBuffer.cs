@@ -1,4 +1,5 @@
 using System.Buffers;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Consul.Requests;
 
@@ -54,7 +55,7 @@ internal sealed class ResponseBuffer(ResponseBudget? budget) : IBufferWriter<byt
         else
         {
             EndSegment();
-            _current = GC.AllocateUninitializedArray<byte>(Math.Max(needed, SegmentBytes));
+            _current = LargeArrays.Allocate(Math.Max(needed, SegmentBytes));
         }
 
         return _current.AsMemory(_used);
@@ -65,7 +66,8 @@ internal sealed class ResponseBuffer(ResponseBudget? budget) : IBufferWriter<byt
         if (_used > 0)
         {
             // The JSON writer asks for room for the worst case, so an array can be mostly unused.
-            _last = new Segment(_used < _current.Length * 3L / 4 ? _current.AsSpan(0, _used).ToArray() : _current.AsMemory(0, _used), _last);
+            var used = _current.AsMemory(0, _used);
+            _last = new Segment(_used < _current.Length * 3L / 4 ? LargeArrays.CopyOf(used.Span) : used, _last);
             _first ??= _last;
         }
 
