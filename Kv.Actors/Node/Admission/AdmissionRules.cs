@@ -111,6 +111,9 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
         return isTooLarge || TxnResponseLimit.IsTooMuch(root.Kv, request.DeleteRange) ? Refusal.WriteResponse : null;
     }
 
+    /// <summary>Users and roles stay in memory, and a checkpoint or a response copies them whole.</summary>
+    public Refusal? CheckAuthMemory(StoreRoot root) => root.Auth.Exceeds(KeyMemoryOf(root).Bytes / 2) ? Refusal.AuthMemory : null;
+
     /// <summary>Checks that a client may get another lease.</summary>
     /// <param name="owner">The tenant whose share applies; null for none.</param>
     public Refusal? CheckLease(StoreRoot root, Tenant? owner, in LeaseCounts counts)

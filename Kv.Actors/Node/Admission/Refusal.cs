@@ -39,6 +39,8 @@ internal sealed record Refusal(KvError Error, string Limit, string Setting)
 
     public static Refusal KeyMemory { get; } = new(KvError.NoSpace, "key-memory", "kv.store.key-memory-bytes");
 
+    public static Refusal AuthMemory { get; } = new(KvError.NoSpace, "users-and-roles", "half of kv.store.key-memory-bytes");
+
     public static Refusal UncountedMemory { get; } = new(KvError.RequestTooManyRequests, "memory", Memory);
 
     public static Refusal Quota { get; } = new(KvError.NoSpace, "quota", "kv.store.quota-bytes (--quota-backend-bytes)");
@@ -61,7 +63,7 @@ internal sealed record Refusal(KvError Error, string Limit, string Setting)
     public static IReadOnlyList<Refusal> WithoutUse { get; } =
     [
         TenantQueue, TenantWait, TenantScan, TenantQuota, TenantKeyMemory, TenantLeases,
-        SpaceAlarm, ComparedBytes, WriteResponse, RequestBytes, ExtensionWrites, Overload,
+        SpaceAlarm, ComparedBytes, WriteResponse, RequestBytes, ExtensionWrites, Overload, AuthMemory,
     ];
 
     public bool IsOfTenant => Limit.StartsWith("tenant-", StringComparison.Ordinal);

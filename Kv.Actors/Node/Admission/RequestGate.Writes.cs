@@ -121,7 +121,8 @@ internal sealed partial class RequestGate
             return RefuseAsync<T>(write, turn, Refusal.UncountedMemory);
         }
 
-        return Decisions.CheckStore<T>(root, write.Request) is { } refusal ? RefuseAsync<T>(write, turn, refusal) : WriteIfLeaseFitsAsync<T>(root, write, turn);
+        var refusal = write.GrowsAuth ? Decisions.CheckAuthMemory(root) : Decisions.CheckStore<T>(root, write.Request);
+        return refusal is null ? WriteIfLeaseFitsAsync<T>(root, write, turn) : RefuseAsync<T>(write, turn, refusal);
     }
 
     /// <summary>Another member may have acknowledged the end of an alarm or a takeover that is not applied here yet. The state machine then decides.</summary>

@@ -16,7 +16,9 @@ internal readonly record struct Write(InternalRaftRequest Request, Requester Req
     public LeaseId NewLease => Request.LeaseGrant is { } grant ? new LeaseId(grant.ID) : Session;
 
     /// <summary>Whether it adds keys, leases, users or permissions. A module's entries may be deletions, but only the module can tell.</summary>
-    public bool Grows => WriteCost.Of(Request) != default || Request.BodyCase
+    public bool Grows => WriteCost.Of(Request) != default || GrowsAuth;
+
+    public bool GrowsAuth => Request.BodyCase
         is InternalRaftRequest.BodyOneofCase.AuthUserAdd or InternalRaftRequest.BodyOneofCase.AuthRoleAdd
         or InternalRaftRequest.BodyOneofCase.AuthUserGrantRole or InternalRaftRequest.BodyOneofCase.AuthRoleGrantPermission;
 

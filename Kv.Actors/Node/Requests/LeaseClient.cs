@@ -165,7 +165,8 @@ public sealed class LeaseClient
     {
         if (!_setup.Member.Status.Raft.IsLeader)
         {
-            return await _leader.TimeToLiveAsync(lease, withKeys).ConfigureAwait(false);
+            var forwarded = await _leader.TimeToLiveAsync(lease).ConfigureAwait(false);
+            return forwarded.Ok && withKeys ? await AddKeysAsync(lease, forwarded.Value).ConfigureAwait(false) : forwarded;
         }
 
         var time = await TimeToLiveAsLeaderAsync(lease, withKeys).ConfigureAwait(false);
@@ -227,6 +228,19 @@ public sealed class LeaseClient
         var view = _setup.Member.PublishedState.Current.Leases;
         var ordered = Lessor.InOrderOfExpiry();
         return ordered.Length >= view.Count ? ordered : [.. view.InOrder().Select(static lease => lease.Id)];
+    }
+
+    /// <summary>Reads the keys of a lease from this member's state, because the leader would have to copy all of them into one message.</summary>
+    private async Task<Outcome<LeaseTime>> AddKeysAsync(LeaseId lease, LeaseTime time)
+    {
+        var root = await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);
+        if (!root.Ok)
+        {
+            return root.Error;
+        }
+
+        var keys = root.Value.LeaseKeys.KeysOf(lease);
+        return root.Value.LeaseKeys.Contains(lease) ? time with { Keys = keys } : KvError.LeaseNotFound;
     }
 
     /// <summary>Confirms that this member is still the leader, and waits until it has applied every acknowledged change of some leases.</summary>

@@ -63,17 +63,17 @@ internal sealed class LeaseForwarder(Func<PeerRpc, ReadOnlyMemory<byte>, Task<Pe
             : new KeepAliveReply(reply.Error, 0);
     }
 
-    /// <summary>Returns a lease's remaining time on the leader.</summary>
-    public async Task<Outcome<LeaseTime>> TimeToLiveAsync(LeaseId lease, bool withKeys)
+    /// <summary>Returns a lease's remaining time on the leader, without its keys. Only earlier releases ask for those.</summary>
+    public async Task<Outcome<LeaseTime>> TimeToLiveAsync(LeaseId lease)
     {
-        var reply = await askLeader(PeerRpc.TimeToLive, new LeaseTimeToLiveRequest { ID = lease.Value, Keys = withKeys }.ToByteArray()).ConfigureAwait(false);
+        var reply = await askLeader(PeerRpc.TimeToLive, new LeaseTimeToLiveRequest { ID = lease.Value }.ToByteArray()).ConfigureAwait(false);
         if (reply.Error != KvError.None)
         {
             return reply.Error;
         }
 
         var response = LeaseTimeToLiveResponse.Parser.ParseFrom(reply.Body.Span);
-        return new LeaseTime(response.TTL, response.GrantedTTL, [.. response.Keys.Select(static key => key.ToByteArray())]);
+        return new LeaseTime(response.TTL, response.GrantedTTL, Keys: []);
     }
 
     /// <summary>

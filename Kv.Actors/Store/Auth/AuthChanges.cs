@@ -56,7 +56,7 @@ internal static class AuthChanges
 
         var options = request.Options ?? new UserAddOptions();
         var hash = options.NoPassword ? ByteString.Empty : HashIn(request.HashedPassword);
-        return Changed(state, users: state.Users.Add(request.Name, new AuthUser(request.Name, [], new AuthLogin(hash, options))));
+        return Changed(state, users: state.Users.Add(request.Name, new AuthUser(request.Name, [], new AuthLogin(hash, options))), added: request);
     }
 
     /// <summary>Removes a user.</summary>
@@ -83,7 +83,7 @@ internal static class AuthChanges
         }
 
         var hash = user.Login.IsWithoutPassword ? ByteString.Empty : HashIn(request.HashedPassword);
-        return Changed(state, users: state.Users.SetItem(user.Name, user with { Login = new AuthLogin(hash, user.Login.Options) }));
+        return Changed(state, users: state.Users.SetItem(user.Name, user with { Login = new AuthLogin(hash, user.Login.Options) }), added: request);
     }
 
     /// <summary>Grants a user a role. The role root need not exist.</summary>
@@ -101,9 +101,8 @@ internal static class AuthChanges
             return KvError.RoleNotFound;
         }
 
-        return user.Has(request.Role)
-            ? state
-            : Changed(state, users: state.Users.SetItem(user.Name, user with { Roles = user.Roles.Add(request.Role).Sort(StringComparer.Ordinal) }));
+        var granted = user with { Roles = user.Roles.Add(request.Role).Sort(StringComparer.Ordinal) };
+        return user.Has(request.Role) ? state : Changed(state, users: state.Users.SetItem(user.Name, granted), added: request);
     }
 
     /// <summary>Revokes a role from a user.</summary>
@@ -138,7 +137,7 @@ internal static class AuthChanges
 
         return state.Roles.ContainsKey(request.Name)
             ? KvError.RoleAlreadyExist
-            : Changed(state, roles: state.Roles.Add(request.Name, new Role { Name = ByteString.CopyFromUtf8(request.Name) }));
+            : Changed(state, roles: state.Roles.Add(request.Name, new Role { Name = ByteString.CopyFromUtf8(request.Name) }), added: request);
     }
 
     /// <summary>Removes a role, also from the users that hold it.</summary>
@@ -182,7 +181,7 @@ internal static class AuthChanges
         }
 
         var permissions = role.KeyPermission.Where(permission => !PermissionRecords.Is(permission, granted.Key, granted.RangeEnd)).Append(granted.Clone());
-        return Changed(state, roles: state.Roles.SetItem(request.Name, RoleOf(role.Name, permissions)));
+        return Changed(state, roles: state.Roles.SetItem(request.Name, RoleOf(role.Name, permissions)), added: request);
     }
 
     /// <summary>Revokes the permission of a role for exactly these keys.</summary>
@@ -209,8 +208,9 @@ internal static class AuthChanges
     }
 
     private static AuthState Changed(
-        AuthState state, ImmutableSortedDictionary<string, AuthUser>? users = null, ImmutableSortedDictionary<string, Role>? roles = null) =>
-        state.With(revision: state.Revision + 1, users: users, roles: roles);
+        AuthState state, ImmutableSortedDictionary<string, AuthUser>? users = null, ImmutableSortedDictionary<string, Role>? roles = null,
+        IMessage? added = null) =>
+        state.With(revision: state.Revision + 1, users: users, roles: roles, added: added);
 
     /// <summary>Decodes the base64 bcrypt hash of a request; anything else becomes a hash that matches no password.</summary>
     private static ByteString HashIn(string base64)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Google.Protobuf;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Authpb;
 
@@ -38,6 +39,9 @@ public sealed class AuthState
     /// <summary>Roles by name, their permissions in order of key. These messages must not be modified.</summary>
     public ImmutableSortedDictionary<string, Role> Roles { get; }
 
+    /// <summary>An upper bound of the memory of the users and roles. It grows with each change until <see cref="Exceeds"/> measures it again.</summary>
+    internal long MaxMemoryBytes { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
     /// <summary>Creates the state from the records of etcd's buckets.</summary>
     /// <param name="isEnabled">Whether auth is on.</param>
     /// <param name="revision">Auth revision; 0 where none was written, which counts as 1.</param>
@@ -47,11 +51,13 @@ public sealed class AuthState
     {
         ArgumentNullException.ThrowIfNull(users);
         ArgumentNullException.ThrowIfNull(roles);
-        return new AuthState(
+        var loaded = new AuthState(
             isEnabled,
             Math.Max(1, revision),
             users.Select(AuthUser.From).ToImmutableSortedDictionary(static user => user.Name, static user => user, StringComparer.Ordinal),
             roles.ToImmutableSortedDictionary(static role => role.Name.ToStringUtf8(), static role => role, StringComparer.Ordinal));
+        loaded.MaxMemoryBytes = loaded.Measure();
+        return loaded;
     }
 
     /// <summary>Checks that a caller has the role root.</summary>
@@ -148,10 +154,24 @@ public sealed class AuthState
     }
 
     /// <summary>Copies this state with the given parts changed.</summary>
+    /// <param name="added">The request, if it has added anything.</param>
     internal AuthState With(
         bool? isEnabled = null, ulong? revision = null, ImmutableSortedDictionary<string, AuthUser>? users = null,
-        ImmutableSortedDictionary<string, Role>? roles = null) =>
-        new(isEnabled ?? IsEnabled, revision ?? Revision, users ?? Users, roles ?? Roles);
+        ImmutableSortedDictionary<string, Role>? roles = null, IMessage? added = null) =>
+        new(isEnabled ?? IsEnabled, revision ?? Revision, users ?? Users, roles ?? Roles) { MaxMemoryBytes = MaxMemoryBytes + MemoryOf(added) };
+
+    /// <summary>Whether the users and roles take more memory than a limit. O(1), and O(n) near the limit.</summary>
+    internal bool Exceeds(long limitBytes)
+    {
+        MaxMemoryBytes = MaxMemoryBytes > limitBytes ? Measure() : MaxMemoryBytes;
+        return MaxMemoryBytes > limitBytes;
+    }
+
+    /// <summary>Names are held as UTF-16, and each record has a few objects.</summary>
+    private static long MemoryOf(IMessage? record) => record is null ? 0 : 160 + (2L * record.CalculateSize());
+
+    private long Measure() =>
+        Users.Values.Sum(static user => MemoryOf(user.ToRecord())) + Roles.Values.Sum(static role => MemoryOf(role) + (role.KeyPermission.Count * 128L));
 
     private KeyAccess Merge(AuthUser user)
     {

@@ -11,6 +11,7 @@ using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Tenants.Records;
+using Kv.Persistence.GarbageCollection;
 using Kv.Persistence.Threading;
 
 namespace Kv.Actors.State;
@@ -69,7 +70,7 @@ public static class EtcdSchema
         WriteBucket(
             sink, "auth"u8,
             [("authEnabled"u8.ToArray(), [metadata.AuthEnabled ? (byte)1 : (byte)0]), ("authRevision"u8.ToArray(), BigEndian(metadata.AuthRevision))]);
-        WriteBucket(sink, "authRoles"u8, metadata.Roles.Select(role => (role.Name.ToByteArray(), role.ToByteArray())));
+        WriteBucket(sink, "authRoles"u8, metadata.Roles.Select(role => (role.Name.ToByteArray(), LargeArrays.Allocate(role, MessageExtensions.ToByteArray))));
         WriteBucket(sink, "authUsers"u8, metadata.Users.Select(user => (user.Name.ToByteArray(), user.ToByteArray())));
         WriteBucket(sink, "cluster"u8, Texts(
             ("clusterVersion", metadata.ClusterVersion),

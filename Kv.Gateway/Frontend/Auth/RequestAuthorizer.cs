@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Admission;
 using Kv.Actors.Auth;
@@ -117,6 +118,20 @@ public sealed class RequestAuthorizer
     /// <returns>Null if the read needs no turn. It is refused if the turn has an error.</returns>
     internal ValueTask<ReadTurn?> EnterReadAsync(ServerCallContext context, StoreRoot root, Demand demand) =>
         RequestGate.MayWait(root, demand) ? _node.Gate.EnterReadAsync(root, RequesterOf(context, root), demand) : default;
+
+    /// <summary>Builds a response with a list that is not a range of keys. A long one waits among the large reads.</summary>
+    /// <param name="memoryBytes">The most memory that the response takes.</param>
+    /// <exception cref="RpcException">The read is refused.</exception>
+    internal async ValueTask<T> ListInTurnAsync<T>(ServerCallContext context, StoreRoot root, long items, long memoryBytes, Func<T> build)
+        where T : IMessage
+    {
+        var demand = new Demand(FirstKey: default, ScannedKeys: items, ScratchBytes: memoryBytes);
+        using var turn = demand.IsLarge ? await EnterReadAsync(context, root, demand).ConfigureAwait(false) : null;
+        turn?.Error.ThrowIfError();
+        var response = build();
+        turn?.EndRead(items, response.CalculateSize());
+        return response;
+    }
 
     /// <summary>Waits until the gate admits the response of a read, if only its size shows that the read is large.</summary>
     /// <returns>None, or why the read is refused.</returns>

@@ -1,9 +1,9 @@
 using Google.Protobuf;
+using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Chaos.Pressure;
 using Kv.Chaos.Pressure.Shapes;
 using Kv.Chaos.Pressure.Store;
-using Kv.Gateway.Protos.Etcdserverpb;
 using Kv.Interop.ZooKeeper;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -20,7 +20,7 @@ public sealed class PressureTests(ITestOutputHelper output)
     private static readonly Machine _one = new(Members: 1, Mebibytes: 256, Processors: 2, HasTls: false, Disruption.None);
     private static readonly Machine _three = _one with { Members = 3 };
 
-    public static TheoryData<int> Seeds => [14, 110, 411];
+    public static TheoryData<int> Seeds => [14, 110, 216, 411];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -78,6 +78,27 @@ public sealed class PressureTests(ITestOutputHelper output)
         return RunAsync(_one, StoreOf(fill: 0.02) with { LargeValueBytes = 100_000 }, puts);
     }
 
+    [Fact]
+    public Task Many_clients_list_the_keys_of_a_large_lease()
+    {
+        var lists = Calls(new Crowd(30, 1, Manner.Polite), "LeaseTimeToLive", static _ => new LeaseTimeToLiveRequest { ID = 1, Keys = true });
+        return RunAsync(_three, StoreOf(fill: 0.3) with { KeyLength = 250, HasLeasedKeys = true }, lists);
+    }
+
+    [Fact]
+    public Task Permissions_are_refused_before_they_fill_the_memory()
+    {
+        var one = new Crowd(1, 1, Manner.Polite);
+        var role = Calls(one, "RoleAdd", static _ => new AuthRoleAddRequest { Name = "large" });
+        var grants = Calls(one, "RoleGrantPermission", static call => new AuthRoleGrantPermissionRequest
+        {
+            Name = "large",
+            Perm = new Permission { Key = Keys.New(call.NextNumber(), length: 500_000).ToBytes() },
+        });
+        var reads = Calls(new Crowd(30, 1, Manner.Polite), "RoleGet", static _ => new AuthRoleGetRequest { Role = "large" });
+        return RunAsync(_one, StoreOf(fill: 0.5), role, grants, reads);
+    }
+
     private static StorePlan StoreOf(double fill)
     {
         const int BytesPerKey = 152;
@@ -99,7 +120,7 @@ public sealed class PressureTests(ITestOutputHelper output)
         Calls(crowd, "Range", _ => new RangeRequest(options) { Key = $"{Keys.Prefix}k".ToBytes(), RangeEnd = Keys.LargePrefix.ToBytes() });
 
     private static EtcdShape Calls(Crowd crowd, string method, Func<Call, IMessage> next) =>
-        new(crowd, new EtcdShape.Calls(KV.Descriptor.FindMethodByName(method), new Source<IMessage>("", next), Count: 1, EtcdShape.Transport.Grpc));
+        new(crowd, new EtcdShape.Calls(EtcdMethods.Find(method), new Source<IMessage>("", next), Count: 1, EtcdShape.Transport.Grpc));
 
     private Task RunAsync(Machine machine, StorePlan store, params Shape[] shapes) => RunAsync(new PressurePlan(Seed: 0, machine, store, shapes));
 

@@ -26,7 +26,7 @@ internal sealed class KnownFieldsBinder(ServiceBinderBase binder, params Message
     {
         var parser = Array.Find(requests, static parser => parser.GetType().GenericTypeArguments[0] == typeof(TRequest))
             ?? throw new InvalidOperationException($"{method.FullName} is bound without the parser of its requests.");
-        return new(
-            method.Type, method.ServiceName, method.Name, MessageMarshaller.WithoutUnknownFields(method.RequestMarshaller, parser), method.ResponseMarshaller);
+        var responses = LeaseKeysMarshaller.Instance as Marshaller<TResponse> ?? method.ResponseMarshaller;
+        return new(method.Type, method.ServiceName, method.Name, MessageMarshaller.WithoutUnknownFields(method.RequestMarshaller, parser), responses);
     }
 }

@@ -1,11 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
+using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.State;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
 
@@ -120,18 +122,15 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
             throw ErrorMap.Exception(KvError.UserNotFound);
         }
 
-        var response = new AuthUserGetResponse { Header = node.Status.Header(root.Kv.CurrentRevision) };
-        response.Roles.AddRange(user.Roles);
-        return response;
+        return await ListAsync(context, root, header => new AuthUserGetResponse { Header = header, Roles = { user.Roles } }).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public override async Task<AuthUserListResponse> UserList(AuthUserListRequest request, ServerCallContext context)
     {
         var root = await authorizer.RequireAdminAsync(context, linearizable: true).ConfigureAwait(false);
-        var response = new AuthUserListResponse { Header = node.Status.Header(root.Kv.CurrentRevision) };
-        response.Users.AddRange(root.Auth.Users.Keys);
-        return response;
+        return await ListAsync(context, root, header => new AuthUserListResponse { Header = header, Users = { root.Auth.Users.Keys } })
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -179,18 +178,15 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
             throw ErrorMap.Exception(KvError.RoleNotFound);
         }
 
-        var response = new AuthRoleGetResponse { Header = node.Status.Header(root.Kv.CurrentRevision) };
-        response.Perm.AddRange(role.KeyPermission);
-        return response;
+        return await ListAsync(context, root, header => new AuthRoleGetResponse { Header = header, Perm = { role.KeyPermission } }).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public override async Task<AuthRoleListResponse> RoleList(AuthRoleListRequest request, ServerCallContext context)
     {
         var root = await authorizer.RequireAdminAsync(context, linearizable: true).ConfigureAwait(false);
-        var response = new AuthRoleListResponse { Header = node.Status.Header(root.Kv.CurrentRevision) };
-        response.Roles.AddRange(root.Auth.Roles.Keys);
-        return response;
+        return await ListAsync(context, root, header => new AuthRoleListResponse { Header = header, Roles = { root.Auth.Roles.Keys } })
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -242,4 +238,9 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
         var hash = await passwords.HashAsync(password).ConfigureAwait(false) ?? throw ErrorMap.Exception(KvError.RequestTooManyRequests);
         return Convert.ToBase64String(Encoding.ASCII.GetBytes(hash));
     }
+
+    /// <summary>Builds a response that may be as large as all users and roles.</summary>
+    private ValueTask<T> ListAsync<T>(ServerCallContext context, StoreRoot root, Func<ResponseHeader, T> build)
+        where T : IMessage =>
+        authorizer.ListInTurnAsync(context, root, items: 0, root.Auth.MaxMemoryBytes, () => build(node.Status.Header(root.Kv.CurrentRevision)));
 }

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Actors.Admission;
 using Kv.Actors.Auth;
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
@@ -16,6 +17,9 @@ namespace Kv.Gateway.Services;
 public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, LeaderLossMonitor leader, CancellationToken stopping)
     : Protos.Etcdserverpb.Lease.LeaseBase
 {
+    /// <summary>The memory for sorting a lease, and for its message.</summary>
+    private const long ListedLeaseBytes = 96;
+
     /// <summary>A small part of the calls that a leader accepts: it has several followers, and they repeat a call that waits.</summary>
     private readonly RenewalPlaces _places = new(node.Settings.Peers.MaxCalls / 40);
 
@@ -83,21 +87,29 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
             // The keys came from the leader, which may be ahead of this member, so permissions are checked after a linearizable read.
             root = (await authorizer.FindRootAsync(context, linearizable: true).ConfigureAwait(false)).OrThrow();
             var error = authorizer.FindAccess(context, root.Auth, out var access);
-            if (error != KvError.None || !lease.Value.Keys.All(key => access.CanRead(key)))
+            if (error != KvError.None || !(access.IsUnlimited || access.CanReadAll(lease.Value.Keys)))
             {
                 throw ErrorMap.Exception(error != KvError.None ? error : KvError.PermissionDenied);
             }
         }
 
         var response = new LeaseTimeToLiveResponse { Header = node.Status.Header(root.Kv.CurrentRevision), ID = request.ID, TTL = -1 };
-        if (lease.Ok)
+        if (!lease.Ok)
         {
-            response.TTL = lease.Value.RemainingSeconds;
-            response.GrantedTTL = lease.Value.GrantedSeconds;
-            response.Keys.AddRange(lease.Value.Keys.Select(static key => Google.Protobuf.UnsafeByteOperations.UnsafeWrap(key)));
+            return response;
         }
 
-        return response;
+        var keys = lease.Value.Keys;
+        response.TTL = lease.Value.RemainingSeconds;
+        response.GrantedTTL = lease.Value.GrantedSeconds;
+        return await authorizer.ListInTurnAsync(context, root, keys.Count, (long)keys.Count * LeaseKeysMarshaller.KeyBytes, AddKeys).ConfigureAwait(false);
+
+        LeaseTimeToLiveResponse AddKeys()
+        {
+            response.Keys.Capacity = keys.Count;
+            response.Keys.AddRange(keys.Select(static key => Google.Protobuf.UnsafeByteOperations.UnsafeWrap(key)));
+            return response;
+        }
     }
 
     /// <inheritdoc/>
@@ -105,6 +117,10 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
     {
         await CheckKeysAsync(
             context, LeaseId.None, static (access, leases, _) => access.IsUnlimited || leases.AllKeys.All(access.CanReadAll)).ConfigureAwait(false);
+        var root = node.PublishedState.Current;
+        var demand = new Demand(FirstKey: default, ScannedKeys: root.Leases.Count, ScratchBytes: root.Leases.Count * ListedLeaseBytes);
+        using var turn = demand.IsLarge ? await authorizer.EnterReadAsync(context, root, demand).ConfigureAwait(false) : null;
+        turn?.Error.ThrowIfError();
         IReadOnlyList<LeaseId> leases;
         try
         {
@@ -121,6 +137,7 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
 
         var response = new LeaseLeasesResponse { Header = node.Status.Header(node.PublishedState.Current.Kv.CurrentRevision) };
         response.Leases.AddRange(leases.Select(static id => new LeaseStatus { ID = id.Value }));
+        turn?.EndRead(leases.Count, response.CalculateSize());
         return response;
     }
 

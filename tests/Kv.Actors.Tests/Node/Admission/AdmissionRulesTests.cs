@@ -1,6 +1,8 @@
 using Kv.Actors.Admission;
 using Kv.Actors.Apply;
+using Kv.Actors.Auth;
 using Kv.Actors.Model;
+using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Settings;
@@ -66,5 +68,28 @@ public sealed class AdmissionRulesTests
         var request = new InternalRaftRequest { Txn = new TxnRequest { Success = { Enumerable.Repeat(new RequestOp { RequestTxn = inner }, transactions) } } };
 
         Assert.Equal(expected, rules.CheckStore<TxnResponse>(new StateMachine(new NodeId(1), 0).Root, request)?.Error);
+    }
+
+    [Fact]
+    public void Permissions_are_refused_at_their_share_of_the_memory_and_a_repeated_grant_takes_none()
+    {
+        var settings = Akka.Configuration.ConfigurationFactory.ParseString("kv.store.key-memory-bytes = 1MiB").WithFallback(ReferenceConfig.Load());
+        var rules = new AdmissionRules(KvSettings.Read(settings), new NodeId(1));
+        var root = new StateMachine(new NodeId(1), 0).Root;
+        var auth = AuthChanges.Apply(root.Auth, new AuthRoleAddRequest { Name = "role" }).Value!;
+
+        Assert.All(Enumerable.Repeat('a', 20), letter => Assert.Null(Grant(letter)));
+        Assert.Null(Grant('b'));
+        Assert.Equal(Refusal.AuthMemory, Grant('c'));
+
+        auth = AuthChanges.Apply(auth, new AuthRoleDeleteRequest { Role = "role" }).Value!;
+        Assert.Null(rules.CheckAuthMemory(root with { Auth = auth }));
+
+        Refusal? Grant(char letter)
+        {
+            var permission = new Permission { Key = Text(new string(letter, 100_000)) };
+            auth = AuthChanges.Apply(auth, new AuthRoleGrantPermissionRequest { Name = "role", Perm = permission }).Value!;
+            return rules.CheckAuthMemory(root with { Auth = auth });
+        }
     }
 }

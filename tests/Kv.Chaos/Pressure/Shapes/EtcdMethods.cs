@@ -46,6 +46,8 @@ internal static class EtcdMethods
     public static MethodDescriptor Draw(Random random, bool isJson) =>
         random.OneOf([.. _weighted.Where(method => !isJson || _jsonPaths.ContainsKey(method.Name))]);
 
+    public static MethodDescriptor Find(string name) => _weighted.First(method => method.Name == name);
+
     public static string JsonPathOf(MethodDescriptor method) => $"/v3/{_jsonPaths[method.Name]}";
 
     /// <summary>Whether a request can succeed. One that cannot would waste a seed.</summary>

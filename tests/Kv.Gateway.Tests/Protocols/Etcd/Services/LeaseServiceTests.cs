@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
 using Xunit;
@@ -45,6 +46,26 @@ public sealed class LeaseServiceTests(NodeHost node) : IClassFixture<NodeHost>
         }
 
         await FailsAsync(StatusCode.NotFound, NotFound, node.Lease.LeaseRevokeAsync(new LeaseRevokeRequest()));
+    }
+
+    [Fact]
+    public async Task A_long_list_of_a_lease_s_keys_arrives_whole_over_grpc_and_json()
+    {
+        var lease = await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 });
+        var keys = Enumerable.Range(0, 1000).Select(static number => B($"long/{number:D400}")).ToList();
+        await Task.WhenAll(keys.Select(key => node.Kv.PutAsync(new PutRequest { Key = key, Lease = lease.ID }).ResponseAsync));
+
+        var left = await node.Lease.LeaseTimeToLiveAsync(new LeaseTimeToLiveRequest { ID = lease.ID, Keys = true });
+        using var http = new HttpClient();
+        using var request = new StringContent($$"""{"ID":{{lease.ID}},"keys":true}""");
+        using var response = await http.PostAsync(new Uri($"http://{node.Endpoint}/v3/lease/timetolive"), request);
+        var json = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+
+        Assert.Equal((lease.ID, 600), (left.ID, left.GrantedTTL));
+        Assert.Equal(keys, left.Keys);
+        Assert.Equal("600", (string?)json["grantedTTL"]);
+        Assert.Equal(keys.Select(static key => key.ToBase64()), json["keys"]!.AsArray().Select(static key => (string?)key));
+        await node.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = lease.ID });
     }
 
     [Fact]
