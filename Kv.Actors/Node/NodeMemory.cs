@@ -42,9 +42,9 @@ internal static class NodeMemory
     /// <summary>The cache of values counts with its limit as soon as the store is large enough to fill it.</summary>
     private static void SetStoreBytes(MemoryAccount account, StoreFileLimits files, in MvccStats stats, long otherBytes)
     {
-        // One delete or snapshot can double the keys, with no time to evict a client. A checkpoint or snapshot copies the leases.
-        var stateBytes = 2 * (stats.KeyMemoryBytes - stats.DeletionBytes + (stats.Leases * KeyMemory.LeaseBytes));
-        var deletionBytes = Math.Max(0, stats.KeyMemoryBytes - (2 * stats.DeletionBytes));
+        // One delete can double the keys that are not deleted yet, with no time to evict a client. A checkpoint or snapshot copies the leases.
+        var stateBytes = 2 * (stats.KeyMemoryBytes - stats.DeletionBytes + (stats.Leases * KeyMemory.LeaseBytes)) - stats.LoneTombstoneBytes;
+        var deletionBytes = Math.Max(0, stats.KeyMemoryBytes - (2 * stats.DeletionBytes) - stats.LoneTombstoneBytes);
         var leastValueBytes = Math.Min(stats.RecordBytes, files.LeastMemoryBytes);
         var valueBytes = Math.Min(stats.RecordBytes, files.MemoryBytes);
         account.SetStoreBytes(stateBytes + leastValueBytes + otherBytes, cacheBytes: valueBytes - leastValueBytes, deletionBytes);

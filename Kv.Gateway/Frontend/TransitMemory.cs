@@ -19,6 +19,8 @@ internal sealed class TransitMemory(Func<KvNode> node, ILogger log) : ResponseMe
 
     public override long Excess => node().Memory.TransitExcessBytes;
 
+    public override bool IsExhausted => node().Memory.IsExhausted;
+
     public override void Hold(long bytes) => node().Memory.AddTransitBytes(bytes);
 
     public override void ReportRefusal(EndPoint? client) =>

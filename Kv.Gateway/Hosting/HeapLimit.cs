@@ -56,7 +56,7 @@ internal static class HeapLimit
         return hasCompiler ? Math.Min(heap, besideCompiler) : heap;
     }
 
-    /// <summary>Keeps the heap smaller while connections need more memory than there is outside it. A full heap gets some of the room that they leave.</summary>
+    /// <summary>Keeps the heap smaller while connections need more memory than there is outside it. A full heap borrows the room that they leave.</summary>
     public static void Follow(MemoryAccount account, long heapBytes)
     {
         if (_isFixed)

@@ -10,7 +10,7 @@ namespace Kv.Actors.Extensions;
 /// <param name="collect">Begins a full collection.</param>
 internal sealed class MemoryGuard(long limit, Func<long> usedBytes, Func<(long Number, long LiveBytes)> lastCollection, Action collect)
 {
-    /// <summary>An extension must have allocated this part of the limit to be stopped. A heap that has passed must grow by as much for the next check.</summary>
+    /// <summary>An extension must have allocated this part of the limit to be stopped. A heap that has passed must grow as much for the next check.</summary>
     private const int SmallestPart = 8;
 
     private long? _asked;                                      // the last collection before the one that is awaited

@@ -77,8 +77,8 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     /// <summary>Whether the free memory has room for more reads than a small machine would run.</summary>
     public bool HasRoomForReads => Volatile.Read(ref _scanBytes) + TransitBytes < FreeTransitBytes;
 
-    /// <summary>Whether uncounted memory leaves the store no room to grow. Disconnecting clients cannot change that.</summary>
-    public bool IsExhausted => _uncountedHeapBytes > 0 && _storeBytes + _uncountedHeapBytes > budget.SharedBytes;
+    /// <summary>Whether uncounted memory leaves the store no room to grow, even if it gets all that connections may have outside the heap.</summary>
+    public bool IsExhausted => _uncountedHeapBytes + Math.Max(0, _uncountedNativeBytes - budget.NativeBytes) > Math.Max(0, budget.SharedBytes - _storeBytes);
 
     /// <summary>Whether the cache must shrink. That takes a moment, so it begins while an eighth is still free.</summary>
     public bool IsShort => IsShortWith(_cacheBytes);
@@ -111,23 +111,19 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     /// <summary>The operator's number, or else how many would fit now at their average cost.</summary>
     public long SizeOf(ClientResource resource)
     {
-        lock (_gate)
-        {
-            var usage = _usage[(int)resource];
-            var average = usage.Count > 0 ? usage.Bytes / usage.Count : MemoryCost.Typical(resource).Bytes;
-            var freeBytes = Math.Max(Room - _sharedBytes, budget.ReserveBytes - usage.Bytes);
-            return usage.Numbers?.Limit ?? (usage.Count + (Math.Max(0, freeBytes) / average));
-        }
+        using var locked = _gate.EnterScope();
+        var usage = _usage[(int)resource];
+        var average = usage.Count > 0 ? usage.Bytes / usage.Count : MemoryCost.Typical(resource).Bytes;
+        var freeBytes = Math.Max(Room - _sharedBytes, budget.ReserveBytes - usage.Bytes);
+        return usage.Numbers?.Limit ?? (usage.Count + (Math.Max(0, freeBytes) / average));
     }
 
     /// <summary>Names the client that holds the most of a resource; null if there is none. O(n).</summary>
     public string? LargestHolderOf(ClientResource resource)
     {
-        lock (_gate)
-        {
-            var holder = _usage[(int)resource].Numbers?.FindLargest() ?? _holdings.FindLargest(resource);
-            return (holder as ClientAccount)?.Name ?? holder as string;
-        }
+        using var locked = _gate.EnterScope();
+        var holder = _usage[(int)resource].Numbers?.FindLargest() ?? _holdings.FindLargest(resource);
+        return (holder as ClientAccount)?.Name ?? holder as string;
     }
 
     /// <summary>Names the largest client of the resource that takes the most memory; null if the store takes more than all else.</summary>
@@ -136,7 +132,7 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
         var (resource, usage) = _usage.Index().MaxBy(static indexed => indexed.Item.Bytes);
         if (UncountedBytes > Math.Max(usage.Bytes, TotalBytes / LastPart))
         {
-            return "uncounted memory, such as extensions, users and roles, or other processes in the container";
+            return "uncounted memory, such as extensions, users and roles, slowly read responses, or other processes in the container";
         }
 
         return _storeBytes >= LastingBytes / 2 ? null : LargestHolderOf((ClientResource)resource);
@@ -150,7 +146,7 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
         Volatile.Write(ref _deletionBytes, deletionBytes);
         Volatile.Write(ref _cacheBytes, cacheBytes);
         Volatile.Write(ref _storeBytes, bytes);
-        EvictIfNeeded();
+        Changed();
     }
 
     /// <summary>Whether less than an eighth would be free with further bytes.</summary>
@@ -216,10 +212,8 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
     /// <inheritdoc cref="ClientAccount.CountFor"/>
     public void SetTenant(ClientAccount client, int tenant)
     {
-        lock (_gate)
-        {
-            _holdings.SetTenant(client, tenant);
-        }
+        using var locked = _gate.EnterScope();
+        _holdings.SetTenant(client, tenant);
     }
 
     private ClientCounts<object>? NumbersFor(MemoryCost cost) => cost.IsGrowth ? null : _usage[(int)cost.Resource].Numbers;
@@ -254,14 +248,10 @@ internal sealed class MemoryAccount(MemoryBudget budget, ClientLimits limits)
         }
     }
 
+    /// <summary>Lets the heap limit follow, and evicts clients if there is no room for them.</summary>
     private void Changed()
     {
-        EvictIfNeeded();
         NativeBytesChanged?.Invoke();
-    }
-
-    private void EvictIfNeeded()
-    {
         List<ClientAccount> evicted;
         lock (_gate)
         {

@@ -143,8 +143,8 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
         PassSlowUploads();
         var held = Volatile.Read(ref _held) - BytesOf(HeldFor.Head) - BytesOf(HeldFor.Queued);
         var taken = Volatile.Read(ref _taken);
-        var isVeryShort = held > LeastShare && IsVeryShort;
-        if (isVeryShort && taken == _takenAtCheck)
+        var isVeryShort = held > LeastShare && (IsVeryShort || all.IsExhausted);
+        if (isVeryShort && _takenAtCheck >= 0 && (taken == _takenAtCheck || all.IsExhausted))
         {
             Evict();
         }

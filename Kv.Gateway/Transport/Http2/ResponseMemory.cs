@@ -40,6 +40,9 @@ internal abstract class ResponseMemory
     /// <summary>The bytes above the limit at which a connection that takes more is closed. From half of it on, stalls are tolerated only briefly.</summary>
     public abstract long Excess { get; }
 
+    /// <summary>Whether uncounted memory has used up the rest. Unread responses may hold it: they keep the keys that the store has dropped.</summary>
+    public virtual bool IsExhausted => false;
+
     /// <summary>Accounts for held bytes; a negative number releases them.</summary>
     public abstract void Hold(long bytes);
 

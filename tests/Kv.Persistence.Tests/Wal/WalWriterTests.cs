@@ -178,6 +178,27 @@ public sealed class WalWriterTests
     }
 
     [Fact]
+    public async Task Records_that_take_several_writes_are_read_back_whole_and_cost_one_sync_each()
+    {
+        int[] sizes = [100, (512 << 10) - 100, 512 << 10, 1, 3_000_000, 1, 1, 1 << 20];
+        var payloads = sizes.Select(static (size, index) => WalFixture.Payload(index, size)).ToList();
+        var disk = new SimDisk(1);
+        var options = WalFixture.Small with { FirstSegmentBytes = 8 << 20 };
+        using (var writer = WalWriter.Open(disk, WalFixture.Directory, options))
+        {
+            var before = disk.Syncs;
+            foreach (var payload in payloads)
+            {
+                await writer.AppendAsync(1, payload);
+            }
+
+            Assert.Equal(before + sizes.Length, disk.Syncs);
+        }
+
+        Assert.Equal(payloads, WalFixture.Replay(disk, options));
+    }
+
+    [Fact]
     public async Task A_failed_sync_ends_the_log_and_is_never_retried()
     {
         var disk = new SimDisk(1);

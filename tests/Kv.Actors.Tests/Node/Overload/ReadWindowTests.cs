@@ -47,6 +47,21 @@ public sealed class ReadWindowTests
         Assert.NotNull(next);
     }
 
+    [Fact]
+    public void While_memory_is_short_idle_processors_start_no_more_reads()
+    {
+        var account = new MemoryAccount(new MemoryBudget(16 << 20), new ClientLimits());
+        var window = new ReadWindow(slots: 96, _clock, account);
+        using var sending = window.Enter(ReadWindow.SlotWeight);
+        account.AddTransitBytes(account.MaxTransitBytes);
+        var idle = TimeSpan.FromMilliseconds(500);
+
+        _clock.Advance(idle);
+        window.Check(MonotonicTime.Now(_clock), idle, isCpuBusy: false);
+
+        Assert.False(window.HasRoom(isLarge: true));
+    }
+
     /// <summary>Regression: 64 clients that had stopped reading took their turns one after the other, and the lists of others timed out.</summary>
     [Fact]
     public void Many_stalled_reads_are_passed_quickly_and_leave_the_window_at_its_size()

@@ -1,4 +1,6 @@
 using Kv.Gateway.Http2;
+using Kv.Testing;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -61,6 +63,25 @@ public sealed class ClientMemoryTests
         Assert.True(HasStalledAfter(0));
         _client.Hold(-Held);
         Assert.False(HasStalledAfter(3600));
+    }
+
+    [Theory]
+    [InlineData(10_000, true, false)]
+    [InlineData(100_000, false, false)]
+    [InlineData(100_000, true, true)]
+    public async Task A_slow_reader_of_a_large_response_is_evicted_when_uncounted_memory_has_used_up_the_rest(int held, bool isExhausted, bool isEvicted)
+    {
+        await using var connection = new DefaultConnectionContext("test");
+        var client = new ClientMemory(new FakeResponseMemory(() => _limit) { HasUncountedMemory = isExhausted }, _clock, connection);
+        client.Hold(held);
+        client.HasStalled();
+        Assert.False(client.IsEvicted);
+
+        client.Take(1000);
+        client.HasStalled();
+
+        Assert.Equal(isEvicted, client.IsEvicted);
+        await Eventually.HoldsAsync(() => connection.ConnectionClosed.IsCancellationRequested == isEvicted);
     }
 
     private bool HasStalledAfter(int seconds)

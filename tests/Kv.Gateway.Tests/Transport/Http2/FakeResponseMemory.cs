@@ -17,6 +17,10 @@ internal sealed class FakeResponseMemory(Func<long> limit) : ResponseMemory
 
     public long ExcessBytes { get; init; } = long.MaxValue;
 
+    public override bool IsExhausted => HasUncountedMemory;
+
+    public bool HasUncountedMemory { get; init; }
+
     /// <summary>The number of refusals and evictions.</summary>
     public int Refusals => Volatile.Read(ref _refusals);
 
