@@ -41,10 +41,10 @@ public sealed class SoakTests : IDisposable
         (await SoakAsync("", "--only=tests Kv.Chaos")).Succeeded();            // another selection in between
         var resumed = await SoakAsync("", "--only=chaos");
 
-        Assert.Equal(6, Calls.Length);
+        Assert.Equal(7, Calls.Length);
         Assert.Equal(Calls[2], Calls[4]);
         Assert.Equal(1, resumed.ExitCode);
-        Assert.Matches("passed .*\nFAILED .*--slow-syncs\n.*log: .*\n.*repeat: .*\npassed .*\npassed .*\n$", resumed.Output);
+        Assert.Matches("passed .*\nFAILED .*--slow-syncs\n.*log: .*\n.*repeat: .*\npassed .*\npassed .*\npassed .*pressure.*\n$", resumed.Output);
         var seed = Calls[1].Split(' ')[^1];
         Assert.Contains($"repeat: .ci/run soak --only 'chaos run --minutes 20 --slow-syncs' --seed {seed}\n", resumed.Output, StringComparison.Ordinal);
     }
@@ -57,7 +57,7 @@ public sealed class SoakTests : IDisposable
         var next = await SoakAsync("", "--only=chaos");
 
         Assert.Contains("the sources have changed", next.Succeeded(), StringComparison.Ordinal);
-        Assert.Equal(2 + 4, Calls.Length);
+        Assert.Equal(2 + 5, Calls.Length);
     }
 
     [InteropFact("python3", "git")]
