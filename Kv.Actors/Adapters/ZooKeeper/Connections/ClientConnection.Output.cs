@@ -17,12 +17,16 @@ internal sealed partial class ClientConnection
     /// <summary>The time for which a send may block while memory is short.</summary>
     private static readonly TimeSpan _shortStall = TimeSpan.FromSeconds(1);
 
+    /// <summary>The time after which a blocked send shows that the client may be blocked too.</summary>
+    private static readonly TimeSpan _deadlock = TimeSpan.FromMilliseconds(200);
+
     private readonly Queue<Notification> _notifications = new();           // guarded by the dispatcher's gate
     private readonly Lock _memoryGate = new();
     private volatile int _notificationBytes;
     private long _heldBytes;
     private bool _isReleased;
     private long _sendingSince = NotSending;
+    private volatile bool _readsAhead;                         // beyond a full queue, until it is empty
 
     /// <inheritdoc/>
     public void Notify(Notification notification)
@@ -110,6 +114,11 @@ internal sealed partial class ClientConnection
         if (stalled > timeout || (stalled > _shortStall && Volatile.Read(ref _heldBytes) > ShareBytes && _socket.IsMemoryShort))
         {
             Drop("the client does not read its replies");
+        }
+        else if (stalled > _deadlock && IsBacklogged)
+        {
+            _readsAhead = true;                                // a client with one thread, such as kazoo, does not read while it writes a request
+            _room.Set();
         }
     }
 

@@ -68,7 +68,8 @@ internal sealed partial class ClientConnection : IWatcher
     public ConnectionStatistics Statistics { get; private set; } = new();
 
     /// <summary>Whether the transport must call <see cref="WaitForRoomAsync"/> before it passes on more frames.</summary>
-    public bool IsBacklogged => _requests.IsFull || (_requests.IsLong && _socket.IsMemoryShort);
+    public bool IsBacklogged =>
+        (_requests.IsFull && !_readsAhead) || _requests.IsOverfull || ((_requests.IsLong || _requests.IsFull) && _socket.IsMemoryShort);
 
     /// <summary>Queues a frame without its length field. The first is the connect request. Call <see cref="Process"/> after the last available one.</summary>
     public void Receive(byte[] frame)
@@ -190,6 +191,7 @@ internal sealed partial class ClientConnection : IWatcher
             else
             {
                 _output.Clear(IdleBufferBytes);
+                _readsAhead = false;
                 _room.Set();
                 await _wake.WaitAsync().ConfigureAwait(false);
                 handled = 0;

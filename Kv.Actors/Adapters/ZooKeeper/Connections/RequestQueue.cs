@@ -38,6 +38,9 @@ internal sealed class RequestQueue
     /// <summary>The sizes at which the transport stops reading, which pushes back on the client.</summary>
     private const int MaxRequests = 1024, MaxBytes = 256 * 1024, LongBytes = 16 * 1024;
 
+    /// <summary>The multiple of these sizes for a client that writes before it reads.</summary>
+    private const int ReadAheadFactor = 64;
+
     private readonly Lock _gate = new();
     private readonly Queue<ClientRequest> _requests = new();
     private long _bytes;
@@ -45,6 +48,9 @@ internal sealed class RequestQueue
     public int Count => _requests.Count;
 
     public bool IsFull => Count >= MaxRequests || Volatile.Read(ref _bytes) >= MaxBytes;
+
+    /// <summary>Whether it is full even for a client that reads no reply until it has written its requests.</summary>
+    public bool IsOverfull => Count >= ReadAheadFactor * MaxRequests || Volatile.Read(ref _bytes) >= ReadAheadFactor * MaxBytes;
 
     /// <summary>Whether it has enough for a time in which memory is short.</summary>
     public bool IsLong => Volatile.Read(ref _bytes) >= LongBytes;

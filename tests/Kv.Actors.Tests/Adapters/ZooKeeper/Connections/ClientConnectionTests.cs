@@ -134,6 +134,31 @@ public sealed class ClientConnectionTests : IAsyncLifetime, IConnectionLog
         Assert.Equal((RequestXid, ZooError.None), await client.ReceiveAsync());
     }
 
+    [Fact]
+    public async Task A_client_that_writes_before_it_reads_is_read_while_there_is_memory()
+    {
+        const int Requests = 1100;
+        var client = await FakeClient.ConnectAsync(_adapter);
+        var sent = new TaskCompletionSource();
+        client.Sending = sent.Task;
+        Assert.Equal(ZooError.None, await client.CallAsync(Read(OpCode.Exists, "/")));
+        for (var i = 0; i < Requests; i++)
+        {
+            client.Send(Read(OpCode.Exists, "/"));
+        }
+
+        await Eventually.HoldsAsync(() => !client.IsBacklogged);
+        client.IsMemoryShort = true;
+        Assert.True(client.IsBacklogged);
+
+        client.IsMemoryShort = false;
+        sent.SetResult();
+        for (var i = 0; i < Requests; i++)
+        {
+            Assert.Equal((RequestXid, ZooError.None), await client.ReceiveAsync());
+        }
+    }
+
     void IConnectionLog.Closed(ClientConnection connection, string reason) => _reasons.Enqueue(reason);
 
     ValueTask IConnectionLog.WroteAsync(ClientConnection connection, IReadOnlyList<byte[]> requests, IReadOnlyList<WriteResult>? results) => default;

@@ -42,6 +42,8 @@ internal sealed class FakeClient : IClientSocket
 
     public string? CertificateSubject => null;
 
+    public bool IsBacklogged => _connection.IsBacklogged;
+
     public long SessionId => _connection.Session!.Id;
 
     /// <param name="session">The session to resume; 0 for a new one.</param>
