@@ -10,7 +10,7 @@ namespace Kv.Actors.Apply;
 public abstract class KeyValueResponseEncoder(byte kvTag, bool keysOnly)
 {
     private const int MaxHeadBytes = 64;
-    private const int MaxTailBytes = 16;
+    private const int MaxTailBytes = 64;
     private long _size = -1;
 
     /// <summary>The versions that are written.</summary>
@@ -24,7 +24,7 @@ public abstract class KeyValueResponseEncoder(byte kvTag, bool keysOnly)
     /// <summary>Bytes of the fields before the keys; at most 64.</summary>
     protected abstract int HeadSize { get; }
 
-    /// <summary>Bytes of the fields after the keys; at most 16.</summary>
+    /// <summary>Bytes of the fields after the keys; at most 64.</summary>
     protected virtual int TailSize => 0;
 
     /// <summary>Bytes of the message. O(keys) the first time.</summary>

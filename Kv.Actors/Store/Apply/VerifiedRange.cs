@@ -13,13 +13,21 @@ internal static class VerifiedRange
         try
         {
             var found = keys.Range(query);
-            if (!found.Ok || keysOnly)
-            {
-                return found;
-            }
+            return found.Ok ? Verify(keys, found.Value, query.Revision, keysOnly) : found;
+        }
+        catch (LostValueException)
+        {
+            return KvError.ValueLost;                          // a sort has read it
+        }
+    }
 
-            PrepareValues(keys, found.Value.Kvs, query.Revision);
-            return found;
+    /// <summary>Does the same for a range that was already read at a revision.</summary>
+    public static Outcome<RangeResult> Verify(MvccRoot keys, RangeResult range, long revision, bool keysOnly)
+    {
+        try
+        {
+            PrepareValues(keys, keysOnly ? [] : range.Kvs, revision);
+            return range;
         }
         catch (LostValueException)
         {

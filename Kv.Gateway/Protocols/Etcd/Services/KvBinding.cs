@@ -22,6 +22,9 @@ public static class KvBinding
             MethodType.ServerStreaming, ServiceName, "RangeStream", MessageMarshaller.Of(RangeRequest.Parser),
             MessageMarshaller.Of(RangeStreamResponse.Parser));
 
+    private static readonly Method<RangeRequest, RangeChunkEncoder> EncodedRangeStreamMethod =
+        new(MethodType.ServerStreaming, ServiceName, "RangeStream", RangeStreamMethod.RequestMarshaller, Written<RangeChunkEncoder>());
+
     private static readonly Method<PutRequest, PutResponse> PutMethod = Unary("Put", PutRequest.Parser, PutResponse.Parser);
 
     private static readonly Method<DeleteRangeRequest, DeleteRangeResponseEncoder> DeleteRangeMethod =
@@ -54,7 +57,15 @@ public static class KvBinding
     public static void BindService(ServiceBinderBase binder, KvBase service, int maxTxnParts)
     {
         binder.AddMethod(RangeMethod, service.Range);
-        binder.AddMethod(RangeStreamMethod, service.RangeStream);
+        if (service is KvService own)
+        {
+            binder.AddMethod(EncodedRangeStreamMethod, (request, chunks, context) => own.StreamRangeAsync(request, chunks.WriteAsync, context));
+        }
+        else
+        {
+            binder.AddMethod(RangeStreamMethod, service.RangeStream);
+        }
+
         binder.AddMethod(PutMethod, service.Put);
         binder.AddMethod(DeleteRangeMethod, service.DeleteRange);
         binder.AddMethod(TxnMethod(maxTxnParts), service.EncodedTxnAsync);

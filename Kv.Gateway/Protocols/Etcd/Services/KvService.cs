@@ -55,7 +55,11 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
     }
 
     /// <inheritdoc/>
-    public override async Task RangeStream(RangeRequest request, IServerStreamWriter<RangeStreamResponse> responseStream, ServerCallContext context)
+    public override Task RangeStream(RangeRequest request, IServerStreamWriter<RangeStreamResponse> responseStream, ServerCallContext context) =>
+        StreamRangeAsync(request, chunk => responseStream.WriteAsync(chunk.ToMessage()), context);
+
+    /// <summary>Like <see cref="RangeStream"/>, with chunks that are encoded while the client reads them.</summary>
+    internal async Task StreamRangeAsync(RangeRequest request, Func<RangeChunkEncoder, Task> write, ServerCallContext context)
     {
         RequestValidation.CheckRangeStream(request).ThrowIfError();
         var root = (await authorizer.FindRootAsync(context, linearizable: !request.Serializable).ConfigureAwait(false)).OrThrow();
@@ -64,7 +68,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         if (request.CountOnly)
         {
             var counted = await CountInTurnAsync(root, request, context).ConfigureAwait(false);
-            await responseStream.WriteAsync(Last(root, counted, request, null)).ConfigureAwait(false);
+            await write(new RangeChunkEncoder(counted, request.KeysOnly, SummaryOf(root, counted.Count, counted.More))).ConfigureAwait(false);
             return;
         }
 
@@ -72,19 +76,15 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         node.Metrics.ServedRequests.Add();
         var pager = RangePager.Begin(root.Kv, query, node.Settings.MaxRequestBytes).OrThrow();
         var demand = new Demand(request.Key.Memory, ScannedKeys: ChunkKeys) { IsLarge = Demand.Of(root.Kv, request).IsLarge };
-        while (true)
-        {
-            var chunk = await NextInTurnAsync(root, request, pager, demand, context).ConfigureAwait(false);
-            demand = demand with { IsLarge = false };          // a stream that has started is finished
-            if (pager.IsDone)
-            {
-                await responseStream.WriteAsync(Last(root, chunk, request, pager)).ConfigureAwait(false);
-                return;
-            }
+        var first = await NextInTurnAsync(root, request, pager, demand, context).ConfigureAwait(false);
+        (await authorizer.EnterResponseAsync(context, root, demand, first.Size()).ConfigureAwait(false)).ThrowIfError();
+        await write(first).ConfigureAwait(false);
 
-            var part = ResponseOf(chunk, request);
-            (part.Header, part.More, part.Count) = (null, false, 0);
-            await responseStream.WriteAsync(new RangeStreamResponse { RangeResponse = part }).ConfigureAwait(false);
+        var started = demand with { IsLarge = false };         // a stream that has started is finished
+        while (!pager.IsDone)
+        {
+            var chunk = await NextInTurnAsync(root, request, pager, started, context).ConfigureAwait(false);
+            await write(chunk).ConfigureAwait(false);
         }
     }
 
@@ -209,12 +209,14 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         return result;
     }
 
-    private async ValueTask<RangeResult> NextInTurnAsync(StoreRoot root, RangeRequest request, RangePager pager, Demand demand, ServerCallContext context)
+    private async ValueTask<RangeChunkEncoder> NextInTurnAsync(StoreRoot root, RangeRequest request, RangePager pager, Demand demand, ServerCallContext context)
     {
         using var turn = await authorizer.EnterReadAsync(context, root, demand).ConfigureAwait(false);
         turn?.Error.ThrowIfError();
-        var chunk = pager.Next();
-        turn?.EndRead(chunk.Kvs.Length, Reply(request, chunk).Size());
+        var keys = VerifiedRange.Verify(root.Kv, pager.Next(), request.Revision, request.KeysOnly).OrThrow();
+        var summary = pager.IsDone ? SummaryOf(root, pager.Count, pager.More) : null;
+        var chunk = new RangeChunkEncoder(keys, request.KeysOnly, summary);
+        turn?.EndRead(chunk.Kvs.Length, chunk.Size());
         return chunk;
     }
 
@@ -276,27 +278,6 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         RaftTerm = node.Status.Raft.Term,
     };
 
-    private static RangeResponse ResponseOf(RangeResult chunk, RangeRequest request)
-    {
-        try
-        {
-            return KvMapper.ToResponse(chunk, request.KeysOnly);
-        }
-        catch (LostValueException)
-        {
-            throw ErrorMap.Exception(KvError.ValueLost);
-        }
-    }
-
-    private RangeStreamResponse Last(StoreRoot root, RangeResult chunk, RangeRequest request, RangePager? pager)
-    {
-        var last = ResponseOf(chunk, request);
-        last.Header = node.Status.Header(root.Kv.CurrentRevision);
-        if (pager is not null)
-        {
-            (last.Count, last.More) = (pager.Count, pager.More);
-        }
-
-        return new RangeStreamResponse { RangeResponse = last };
-    }
+    private RangeResponse SummaryOf(StoreRoot root, long count, bool more) =>
+        new() { Header = node.Status.Header(root.Kv.CurrentRevision), Count = count, More = more };
 }
