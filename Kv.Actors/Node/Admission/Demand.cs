@@ -49,7 +49,8 @@ internal readonly record struct Demand(
         var live = keys.Count(query.Keys);
         var stopsAtLimit = query is { Limit: > 0, Revision: <= 0, HasBounds: false } && (query.IsNaturalOrder || query.Target == RangeTarget.Key);
         var scratchBytes = query.CountOnly ? 0 : RangeReader.ScratchBytesOf(query, live, keys.CurrentRevision, keys.History);
-        return new Demand(range.Key.Memory, ScannedKeys: stopsAtLimit ? Math.Min(live, query.Limit) : live, ScratchBytes: scratchBytes);
+        var demand = new Demand(range.Key.Memory, ScannedKeys: stopsAtLimit ? Math.Min(live, query.Limit) : live, ScratchBytes: scratchBytes);
+        return demand with { IsLarge = demand.IsLarge || query.Target == RangeTarget.Value };          // a few values can be megabytes
     }
 
     public static Demand Of(MvccRoot keys, TxnRequest txn)
@@ -83,7 +84,11 @@ internal readonly record struct Demand(
 
     private static long Count(MvccRoot keys, ByteString key, ByteString end) => end.IsEmpty ? 0 : keys.Count(KvMapper.RangeOf(key, end));
 
-    private Demand Plus(Demand other) => new(
-        FirstKey.IsEmpty ? other.FirstKey : FirstKey,
-        Puts + other.Puts, Bytes + other.Bytes, ScannedKeys + other.ScannedKeys, DeletedKeys + other.DeletedKeys, ScratchBytes + other.ScratchBytes);
+    private Demand Plus(Demand other)
+    {
+        var sum = new Demand(
+            FirstKey.IsEmpty ? other.FirstKey : FirstKey,
+            Puts + other.Puts, Bytes + other.Bytes, ScannedKeys + other.ScannedKeys, DeletedKeys + other.DeletedKeys, ScratchBytes + other.ScratchBytes);
+        return sum with { IsLarge = sum.IsLarge || IsLarge || other.IsLarge };
+    }
 }

@@ -11,6 +11,9 @@ internal sealed partial class RequestGate
     /// <summary>Responses up to this size have their own queue, so that the read of one object does not wait behind lists.</summary>
     private const int MediumResponseBytes = 64 * 1024;
 
+    /// <summary>A sort compares whole values, and a response is encoded in whole values. So each large read reserves room for one.</summary>
+    private const int ValueBytes = 2 << 20;
+
     /// <summary>The number of large reads that hold room.</summary>
     public int LargeReads => _largeReads.Window.Count + _mediumReads.Window.Count;
 
@@ -26,7 +29,7 @@ internal sealed partial class RequestGate
         ReadWindow.Slot? slot = null;
         if (error == KvError.None && demand.IsLarge && AdmissionRules.Applies(Rules.Room, requester.Kind))
         {
-            var entered = await TakeSlotAsync(_largeReads, requester, ReadWindow.SlotWeight, demand.MemoryBytes).ConfigureAwait(false);
+            var entered = await TakeSlotAsync(_largeReads, requester, ReadWindow.SlotWeight, demand.MemoryBytes + ValueBytes).ConfigureAwait(false);
             slot = entered.Value;
             error = entered.Error;
         }
@@ -45,7 +48,8 @@ internal sealed partial class RequestGate
     public async ValueTask<KvError> EnterResponseAsync(Requester requester, long bytes)
     {
         var lane = bytes <= MediumResponseBytes ? _mediumReads : _largeReads;
-        var entered = await TakeSlotAsync(lane, requester, RequestWeight.OfRead(keys: 0, bytes), scanBytes: 0).ConfigureAwait(false);
+        var scanBytes = bytes <= MediumResponseBytes ? 0 : Math.Min(bytes, ValueBytes);
+        var entered = await TakeSlotAsync(lane, requester, RequestWeight.OfRead(keys: 0, bytes), scanBytes).ConfigureAwait(false);
         using var turn = new ReadTurn(requester, turn: null, entered.Value, entered.Error);
         turn.EndRead(keys: 0, bytes);
         return entered.Error;
