@@ -58,20 +58,25 @@ public static class EtcdSchema
         ArgumentNullException.ThrowIfNull(root);
         ArgumentNullException.ThrowIfNull(metadata);
         ArgumentNullException.ThrowIfNull(sink);
-        WriteBeforeKeys(metadata, sink);
+        _ = WriteBeforeKeys(metadata, sink).Count();
         WriteKeys(records ?? root.Records(), sink);
         WriteAfterKeys(root, metadata, sink);
     }
 
-    /// <summary>Writes the buckets that precede <see cref="KeyBucket"/>.</summary>
-    internal static void WriteBeforeKeys(EtcdMetadata metadata, IBucketSink sink)
+    /// <summary>Writes the buckets that precede <see cref="KeyBucket"/> while it is enumerated. It yields each role and user that it has written.</summary>
+    internal static IEnumerable<IMessage> WriteBeforeKeys(EtcdMetadata metadata, IBucketSink sink)
     {
         WriteBucket(sink, "alarm"u8, metadata.Alarms.Select(alarm => (alarm.ToByteArray(), Array.Empty<byte>())));
         WriteBucket(
             sink, "auth"u8,
             [("authEnabled"u8.ToArray(), [metadata.AuthEnabled ? (byte)1 : (byte)0]), ("authRevision"u8.ToArray(), BigEndian(metadata.AuthRevision))]);
-        WriteBucket(sink, "authRoles"u8, metadata.Roles.Select(role => (role.Name.ToByteArray(), LargeArrays.Allocate(role, MessageExtensions.ToByteArray))));
-        WriteBucket(sink, "authUsers"u8, metadata.Users.Select(user => (user.Name.ToByteArray(), user.ToByteArray())));
+        var roles = WriteByName(sink, [.. "authRoles"u8], metadata.Roles, static role => role.Name);
+        var users = WriteByName(sink, [.. "authUsers"u8], metadata.Users, static user => user.Name);
+        foreach (var record in roles.Concat(users))
+        {
+            yield return record;
+        }
+
         WriteBucket(sink, "cluster"u8, Texts(
             ("clusterVersion", metadata.ClusterVersion),
             ("downgrade", metadata.DowngradeJson),
@@ -209,6 +214,20 @@ public static class EtcdSchema
         foreach (var (key, value) in sorted)
         {
             sink.Add(key, value);
+        }
+
+        sink.EndBucket();
+    }
+
+    private static IEnumerable<IMessage> WriteByName<T>(IBucketSink sink, byte[] bucket, IEnumerable<T> records, Func<T, ByteString> nameOf)
+        where T : IMessage
+    {
+        var byBytes = Comparer<ByteString>.Create(static (a, b) => a.Span.SequenceCompareTo(b.Span));
+        sink.BeginBucket(bucket);
+        foreach (var record in records.OrderBy(nameOf, byBytes))
+        {
+            sink.Add(nameOf(record).Span, LargeArrays.Allocate<IMessage, byte[]>(record, MessageExtensions.ToByteArray));
+            yield return record;
         }
 
         sink.EndBucket();

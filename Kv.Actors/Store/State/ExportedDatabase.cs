@@ -25,7 +25,7 @@ internal sealed class ExportedDatabase(MvccRoot keys, EtcdMetadata metadata, IEn
     /// <summary>Writes all buckets. The caller finishes the writer.</summary>
     public void WriteTo(BoltWriter writer)
     {
-        foreach (var record in WriteAroundRecords(writer))
+        foreach (var record in WriteAroundRecords(writer).OfType<KeyVersion>())
         {
             Add(writer, record);
         }
@@ -35,7 +35,7 @@ internal sealed class ExportedDatabase(MvccRoot keys, EtcdMetadata metadata, IEn
     public BoltMeta Measure()
     {
         var writer = new BoltWriter(Stream.Null);
-        foreach (var record in WriteAroundRecords(writer))
+        foreach (var record in WriteAroundRecords(writer).OfType<KeyVersion>())
         {
             Reserve(writer, record);
         }
@@ -46,14 +46,18 @@ internal sealed class ExportedDatabase(MvccRoot keys, EtcdMetadata metadata, IEn
 
     /// <summary>Produces the file from front to back. Each piece is valid until the next one is requested.</summary>
     /// <param name="meta">The result of <see cref="Measure"/>.</param>
-    /// <param name="pieceBytes">A piece ends with the first leaf of keys that reaches this size.</param>
+    /// <param name="pieceBytes">A piece ends with the first leaf of keys, roles or users that reaches this size.</param>
     public IEnumerable<ReadOnlyMemory<byte>> Pieces(BoltMeta meta, int pieceBytes)
     {
         using var piece = new MemoryStream();
         var writer = new BoltWriter(piece, meta);
         foreach (var record in WriteAroundRecords(writer))
         {
-            Add(writer, record);
+            if (record is not null)
+            {
+                Add(writer, record);
+            }
+
             if (piece.Length >= pieceBytes)
             {
                 yield return piece.GetBuffer().AsMemory(0, (int)piece.Length);
@@ -65,11 +69,15 @@ internal sealed class ExportedDatabase(MvccRoot keys, EtcdMetadata metadata, IEn
         yield return piece.GetBuffer().AsMemory(0, (int)piece.Length);
     }
 
-    /// <summary>Writes everything but the keys' records, and yields each of those when the caller has to add it.</summary>
-    private IEnumerable<KeyVersion> WriteAroundRecords(BoltWriter writer)
+    /// <summary>Writes everything but the keys' records, and yields each of those when the caller has to add it; null after a role or a user.</summary>
+    private IEnumerable<KeyVersion?> WriteAroundRecords(BoltWriter writer)
     {
         var sink = new BoltBucketSink(writer);
-        EtcdSchema.WriteBeforeKeys(metadata, sink);
+        foreach (var _ in EtcdSchema.WriteBeforeKeys(metadata, sink))
+        {
+            yield return null;
+        }
+
         writer.BeginBucket(EtcdSchema.KeyBucket);
         var lastRevision = 1L;                                 // that of an empty store
         foreach (var record in records)

@@ -113,7 +113,8 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
     {
         var root = await authorizer.RequireAdminAsync(context).ConfigureAwait(false);
         var memory = context.Features()?.Get<ClientMemory>();
-        var bytes = SnapshotBufferBytes + (root.Kv.Stats.Keys * nint.Size);        // a reference to each key, in revision order
+        var roleBytes = root.Auth.Roles.Values.Select(static role => 2L * role.CalculateSize()).DefaultIfEmpty().Max();       // a role is buffered whole
+        var bytes = SnapshotBufferBytes + roleBytes + (root.Kv.Stats.Keys * nint.Size);        // a reference to each key, in revision order
         if (memory is { IsBehind: true })
         {
             throw new RpcException(new Status(CallMonitor.BehindCodeFor(node.Memory.Limits), CallMonitor.BehindText));
@@ -122,6 +123,11 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         memory?.Hold(bytes, HeldFor.Head);
         try
         {
+            if (memory is { IsEvicted: true })
+            {
+                throw ErrorMap.Exception(KvError.RequestTooManyRequests);
+            }
+
             await SendSnapshotAsync(responseStream, context).ConfigureAwait(false);
         }
         finally

@@ -1,5 +1,8 @@
+using Google.Protobuf;
 using Kv.Actors.Apply;
+using Kv.Actors.Auth;
 using Kv.Actors.Model;
+using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
 using Kv.Persistence.Bolt;
@@ -93,6 +96,20 @@ public sealed class ClientSnapshotsTests
             snapshot.CopyTo(Stream.Null);
         });
         Assert.InRange(allocated, 0, 3_000_000);
+    }
+
+    [Fact]
+    public void Many_roles_are_produced_in_small_pieces()
+    {
+        const int PieceBytes = 100_000;
+        var permission = new Permission { Key = ByteString.CopyFrom(new byte[10_000]) };
+        var roles = Enumerable.Range(0, 500).Select(number => new Role { Name = ByteString.CopyFromUtf8($"r{number}"), KeyPermission = { permission } });
+        var database = ExportedDatabase.Of(_machine.Root with { Auth = AuthState.Load(isEnabled: false, revision: 1, users: [], roles) });
+
+        var lengths = database.Pieces(database.Measure(), PieceBytes).Select(static piece => piece.Length).ToList();
+
+        Assert.InRange(lengths.Max(), PieceBytes, 2 * PieceBytes);
+        Assert.InRange(lengths.Sum(), 5_000_000, 10_000_000);
     }
 
     [Fact]
