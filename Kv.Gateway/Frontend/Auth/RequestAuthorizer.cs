@@ -122,13 +122,13 @@ public sealed class RequestAuthorizer
     /// <summary>Builds a response with a list that is not a range of keys. A long one waits among the large reads.</summary>
     /// <param name="memoryBytes">The most memory that the response takes.</param>
     /// <exception cref="RpcException">The read is refused.</exception>
-    internal async ValueTask<T> ListInTurnAsync<T>(ServerCallContext context, StoreRoot root, long items, long memoryBytes, Func<T> build)
+    internal async ValueTask<T> ListInTurnAsync<T>(ServerCallContext context, StoreRoot root, long items, long memoryBytes, Func<ValueTask<T>> build)
         where T : IMessage
     {
         var demand = new Demand(FirstKey: default, ScannedKeys: items, ScratchBytes: memoryBytes);
         using var turn = demand.IsLarge ? await EnterReadAsync(context, root, demand).ConfigureAwait(false) : null;
         turn?.Error.ThrowIfError();
-        var response = build();
+        var response = await build().ConfigureAwait(false);
         turn?.EndRead(items, response.CalculateSize());
         return response;
     }

@@ -176,6 +176,6 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
         const int BytesPerTag = 48;
         var most = (int)Math.Min(maxBytes / BytesPerTag, int.MaxValue - 1);
         var tags = LargeArrays.Allocate(instances, all => all.SelectMany(static own => own).Distinct().Take(most + 1).ToArray());
-        return tags.Length <= most ? tags : throw ResponseBudget.TooLarge(maxBytes);
+        return tags.Length <= most ? tags : throw ConsulRefusal.TooLarge($"a service has more than {most} distinct tags (kv.limits.response-bytes)");
     }
 }

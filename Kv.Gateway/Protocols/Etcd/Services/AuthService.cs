@@ -122,14 +122,16 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
             throw ErrorMap.Exception(KvError.UserNotFound);
         }
 
-        return await ListAsync(context, root, header => new AuthUserGetResponse { Header = header, Roles = { user.Roles } }).ConfigureAwait(false);
+        var bytes = user.Roles.Sum(static role => (long)role.Length);
+        return await ListAsync(context, root, bytes, header => new AuthUserGetResponse { Header = header, Roles = { user.Roles } }).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public override async Task<AuthUserListResponse> UserList(AuthUserListRequest request, ServerCallContext context)
     {
         var root = await authorizer.RequireAdminAsync(context, linearizable: true).ConfigureAwait(false);
-        return await ListAsync(context, root, header => new AuthUserListResponse { Header = header, Users = { root.Auth.Users.Keys } })
+        var bytes = root.Auth.MaxMemoryBytes;
+        return await ListAsync(context, root, bytes, header => new AuthUserListResponse { Header = header, Users = { root.Auth.Users.Keys } })
             .ConfigureAwait(false);
     }
 
@@ -178,14 +180,16 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
             throw ErrorMap.Exception(KvError.RoleNotFound);
         }
 
-        return await ListAsync(context, root, header => new AuthRoleGetResponse { Header = header, Perm = { role.KeyPermission } }).ConfigureAwait(false);
+        return await ListAsync(context, root, role.CalculateSize(), header => new AuthRoleGetResponse { Header = header, Perm = { role.KeyPermission } })
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public override async Task<AuthRoleListResponse> RoleList(AuthRoleListRequest request, ServerCallContext context)
     {
         var root = await authorizer.RequireAdminAsync(context, linearizable: true).ConfigureAwait(false);
-        return await ListAsync(context, root, header => new AuthRoleListResponse { Header = header, Roles = { root.Auth.Roles.Keys } })
+        var bytes = root.Auth.MaxMemoryBytes;
+        return await ListAsync(context, root, bytes, header => new AuthRoleListResponse { Header = header, Roles = { root.Auth.Roles.Keys } })
             .ConfigureAwait(false);
     }
 
@@ -239,8 +243,8 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
         return Convert.ToBase64String(Encoding.ASCII.GetBytes(hash));
     }
 
-    /// <summary>Builds a response that may be as large as all users and roles.</summary>
-    private ValueTask<T> ListAsync<T>(ServerCallContext context, StoreRoot root, Func<ResponseHeader, T> build)
+    /// <summary>Builds a response of about so many bytes, and waits for room if that is much.</summary>
+    private ValueTask<T> ListAsync<T>(ServerCallContext context, StoreRoot root, long bytes, Func<ResponseHeader, T> build)
         where T : IMessage =>
-        authorizer.ListInTurnAsync(context, root, items: 0, root.Auth.MaxMemoryBytes, () => build(node.Status.Header(root.Kv.CurrentRevision)));
+        authorizer.ListInTurnAsync(context, root, items: 0, bytes, () => ValueTask.FromResult(build(node.Status.Header(root.Kv.CurrentRevision))));
 }

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Kv.Actors.Admission;
 using Kv.Actors.Auth;
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
@@ -104,11 +103,11 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         response.GrantedTTL = lease.Value.GrantedSeconds;
         return await authorizer.ListInTurnAsync(context, root, keys.Count, (long)keys.Count * LeaseKeysMarshaller.KeyBytes, AddKeys).ConfigureAwait(false);
 
-        LeaseTimeToLiveResponse AddKeys()
+        ValueTask<LeaseTimeToLiveResponse> AddKeys()
         {
             response.Keys.Capacity = keys.Count;
             response.Keys.AddRange(keys.Select(static key => Google.Protobuf.UnsafeByteOperations.UnsafeWrap(key)));
-            return response;
+            return ValueTask.FromResult(response);
         }
     }
 
@@ -118,9 +117,12 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         await CheckKeysAsync(
             context, LeaseId.None, static (access, leases, _) => access.IsUnlimited || leases.AllKeys.All(access.CanReadAll)).ConfigureAwait(false);
         var root = node.PublishedState.Current;
-        var demand = new Demand(FirstKey: default, ScannedKeys: root.Leases.Count, ScratchBytes: root.Leases.Count * ListedLeaseBytes);
-        using var turn = demand.IsLarge ? await authorizer.EnterReadAsync(context, root, demand).ConfigureAwait(false) : null;
-        turn?.Error.ThrowIfError();
+        var count = root.Leases.Count;
+        return await authorizer.ListInTurnAsync(context, root, count, count * ListedLeaseBytes, ListLeasesAsync).ConfigureAwait(false);
+    }
+
+    private async ValueTask<LeaseLeasesResponse> ListLeasesAsync()
+    {
         IReadOnlyList<LeaseId> leases;
         try
         {
@@ -137,7 +139,6 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
 
         var response = new LeaseLeasesResponse { Header = node.Status.Header(node.PublishedState.Current.Kv.CurrentRevision) };
         response.Leases.AddRange(leases.Select(static id => new LeaseStatus { ID = id.Value }));
-        turn?.EndRead(leases.Count, response.CalculateSize());
         return response;
     }
 
