@@ -40,7 +40,7 @@ internal static class NodeMemory
     }
 
     /// <summary>The cache of values counts with its limit as soon as the store is large enough to fill it.</summary>
-    private static void SetStoreBytes(MemoryAccount account, StoreFileLimits files, in MvccStats stats, long otherBytes)
+    public static void SetStoreBytes(MemoryAccount account, StoreFileLimits files, in MvccStats stats, long otherBytes)
     {
         // One delete can double the keys that are not deleted yet, with no time to evict a client. A checkpoint or snapshot copies the leases.
         var stateBytes = 2 * (stats.KeyMemoryBytes - stats.DeletionBytes + (stats.Leases * KeyMemory.LeaseBytes)) - stats.LoneTombstoneBytes;

@@ -42,8 +42,7 @@ internal static class HeapLimit
 
         var partitions = Math.Max(2, wanted / HeapBytesPerPartition);
         Environment.SetEnvironmentVariable(PoolPartitions, environment.GetValueOrDefault(PoolPartitions, $"{partitions}"));
-        ThreadPool.GetMinThreads(out var threads, out var ioThreads);
-        ThreadPool.SetMinThreads((int)Math.Min(threads, Math.Max(4, wanted / HeapBytesPerThread)), ioThreads);
+        LimitThreads((int)Math.Max(4, wanted / HeapBytesPerThread));
         ControlGroup.LimitAtStart = ControlGroup.ReadLimit() ?? 0;
     }
 
@@ -70,9 +69,8 @@ internal static class HeapLimit
         account.NativeBytesChanged = () =>
         {
             using var locked = gate.EnterScope();
-            var mayGrow = ControlGroup.LimitAtStart > 0 && (taken < 0 ? account.IsShort : account.IsFull);
-            var needed = Math.Clamp((long)Math.Ceiling((double)account.BorrowedHeapBytes / step), mayGrow ? -Steps / 10 : 0, Steps / 4 * 3);
-            if (needed <= taken && needed >= taken - 1)        // one step is kept, so that the limit does not change with each connection
+            var needed = ChooseSteps(account, step, taken, isContainer: ControlGroup.LimitAtStart > 0);
+            if (needed == taken)
             {
                 return;
             }
@@ -84,6 +82,29 @@ internal static class HeapLimit
                 TrySet(heapBytes - (taken * step));
             }
         };
+    }
+
+    /// <summary>Returns by how many steps the limit is lowered, or raised if negative. One is kept, so that it does not change with each connection.</summary>
+    public static long ChooseSteps(MemoryAccount account, long stepBytes, long taken, bool isContainer)
+    {
+        var mayGrow = isContainer && (taken < 0 ? account.IsShort : account.IsFull);
+        var needed = Math.Clamp((long)Math.Ceiling((double)account.BorrowedHeapBytes / stepBytes), mayGrow ? -Steps / 10 : 0, Steps / 4 * 3);
+        return needed == taken - 1 ? taken : needed;
+    }
+
+    /// <summary>A pool that sees idle processors grows to a hundred threads under load. Only extensions, which need the runtime, may block so many.</summary>
+    private static void LimitThreads(int wanted)
+    {
+        if (Environment.ProcessorCount <= wanted)
+        {
+            return;
+        }
+
+        ThreadPool.SetMinThreads(wanted, completionPortThreads: 1);
+        if (!RuntimeFeature.IsDynamicCodeSupported)
+        {
+            ThreadPool.SetMaxThreads(Math.Max(32, 4 * wanted), completionPortThreads: 1);
+        }
     }
 
     /// <summary>Sets the limit; false if the heap is larger.</summary>

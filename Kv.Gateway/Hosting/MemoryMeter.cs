@@ -30,7 +30,9 @@ internal sealed class MemoryMeter(MemoryAccount account, MemoryBudget budget, Fu
     public void Measure()
     {
         var now = read();
-        var estimate = account.EstimatedHeapBytes + (budget.HeapBytes / OwnPart);
+        var ownBytes = budget.HeapBytes / OwnPart;
+        var lostReserveBytes = Math.Min(_outsideBytes, ownBytes);      // the account does not charge these, so less is tolerated in the heap
+        var estimate = account.EstimatedHeapBytes + ownBytes - (lostReserveBytes / 2);
         _highestEstimate = Math.Max(_highestEstimate, estimate);
         if (now.FullCollection != _collection)
         {

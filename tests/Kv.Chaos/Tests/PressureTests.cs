@@ -17,10 +17,12 @@ namespace Kv.Chaos.Tests;
 [SystemTier(Suite.Operations)]
 public sealed class PressureTests(ITestOutputHelper output)
 {
+    private const int Roles = 100;
+
     private static readonly Machine _one = new(Members: 1, Mebibytes: 256, Processors: 2, HasTls: false, Disruption.None);
     private static readonly Machine _three = _one with { Members = 3 };
 
-    public static TheoryData<int> Seeds => [14, 110, 216, 411];
+    public static TheoryData<int> Seeds => [14, 110, 216, 411, 7009, 7011, 7031];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -89,14 +91,16 @@ public sealed class PressureTests(ITestOutputHelper output)
     public Task Permissions_are_refused_before_they_fill_the_memory()
     {
         var one = new Crowd(1, 1, Manner.Polite);
-        var role = Calls(one, "RoleAdd", static _ => new AuthRoleAddRequest { Name = "large" });
-        var grants = Calls(one, "RoleGrantPermission", static call => new AuthRoleGrantPermissionRequest
+        var added = 0;
+        var roles = Calls(one, "RoleAdd", _ => new AuthRoleAddRequest { Name = $"r{Interlocked.Increment(ref added) % Roles}" });
+        var grants = Calls(new Crowd(8, 1, Manner.Polite), "RoleGrantPermission", static call => new AuthRoleGrantPermissionRequest
         {
-            Name = "large",
+            Name = $"r{call.Write % Roles}",
             Perm = new Permission { Key = Keys.New(call.NextNumber(), length: 500_000).ToBytes() },
         });
-        var reads = Calls(new Crowd(30, 1, Manner.Polite), "RoleGet", static _ => new AuthRoleGetRequest { Role = "large" });
-        return RunAsync(_one, StoreOf(fill: 0.5), role, grants, reads);
+        var reads = Calls(one, "RoleGet", static call => new AuthRoleGetRequest { Role = $"r{call.Write % Roles}" });
+        var snapshots = Calls(new Crowd(3, 1, Manner.Polite), "Snapshot", static _ => new SnapshotRequest());
+        return RunAsync(_one, StoreOf(fill: 0.5), roles, grants, reads, snapshots);
     }
 
     private static StorePlan StoreOf(double fill)

@@ -75,6 +75,24 @@ public sealed class MemoryMeterTests
     }
 
     [Fact]
+    public void Less_is_tolerated_in_the_heap_beside_uncounted_memory_outside_it()
+    {
+        _reading = new MemoryReading(FullCollection: 1, LiveBytes: 24 * MiB, SurvivingBytes: 24 * MiB, OutsideBytes: 0);
+        _meter.Measure();
+        Assert.Equal(0, _account.UncountedBytes);
+
+        _reading = _reading with { OutsideBytes = 44 * MiB };
+        Run(TimeSpan.FromSeconds(1));
+        foreach (var collection in (long[])[2, 3])
+        {
+            _reading = _reading with { FullCollection = collection };
+            _meter.Measure();
+        }
+
+        Assert.Equal(12 * MiB, _account.UncountedBytes);
+    }
+
+    [Fact]
     public void Memory_that_the_C_library_has_kept_is_returned_instead_of_charged()
     {
         _reading = _reading with { OutsideBytes = 120 * MiB };

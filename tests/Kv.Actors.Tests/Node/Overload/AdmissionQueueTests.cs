@@ -35,6 +35,17 @@ public sealed class AdmissionQueueTests
         Assert.Equal(["A", "d", "B"], _ended);
     }
 
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public void A_full_memory_leaves_room_for_fewer_large_writes(bool isMemoryFull, bool hasRoom)
+    {
+        var window = new WriteWindow(_table, maxProposals: 4, maxBytes: 4 * Large, _clock) { IsMemoryFull = () => isMemoryFull };
+        Add(Large, "A");
+
+        Assert.Equal((hasRoom, true), (window.HasRoom(isLarge: true), window.HasRoom(isLarge: false)));
+    }
+
     [Fact]
     public void At_the_limit_of_proposals_all_writes_wait_and_small_ones_do_not_starve_a_large_one()
     {
