@@ -51,7 +51,7 @@ internal sealed partial class RaftActor
         (_applied, _members, _root) = (meta, members, null);
         _schedule.Ask();                                       // until this state is saved, a restart needs the leader's snapshot file
         _setup.Member.Status.PublishCommit(meta.Index);
-        _setup.Store.Tell(new StoreCommand.Install(meta, stage));
+        _setup.Store.Tell(new StoreCommand.Install(meta, stage) { IsRecovery = _isReplaying });
     }
 
     /// <summary>Offers the published state as a snapshot to a member that needs a newer one than the last one. The file is written while it is sent.</summary>

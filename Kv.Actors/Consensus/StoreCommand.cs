@@ -16,7 +16,11 @@ internal abstract record StoreCommand
     /// <summary>Replace the state by a received snapshot.</summary>
     /// <param name="Meta">The snapshot's metadata.</param>
     /// <param name="Loader">The state that was loaded during the transfer; null if the file was already on disk.</param>
-    public sealed record Install(SnapshotMeta Meta, IncrementalSnapshotLoader? Loader = null) : StoreCommand;
+    public sealed record Install(SnapshotMeta Meta, IncrementalSnapshotLoader? Loader = null) : StoreCommand
+    {
+        /// <summary>Whether the snapshot comes from the log that is being read.</summary>
+        public bool IsRecovery { get; init; }
+    }
 
     /// <summary>Apply committed entries, in order, each exactly once.</summary>
     /// <param name="Entries">At least one.</param>

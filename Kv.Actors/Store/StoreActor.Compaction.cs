@@ -36,7 +36,7 @@ internal sealed partial class StoreActor
                 ("compact-revision", _machine.Store.CompactRevision), ("took", _compaction.Took),
                 ("current-db-size-bytes", stats.SizeBytes), ("current-db-size-in-use-bytes", stats.SizeInUseBytes),
             ]);
-        _raft.Tell(new RaftCommand.Applied(_machine.Root));    // checkpoints from now on contain only what the compaction has left
+        ReportState();                                         // checkpoints from now on contain only what the compaction has left
         AnswerCompactions();
     }
 

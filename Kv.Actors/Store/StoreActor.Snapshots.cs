@@ -144,7 +144,7 @@ internal sealed partial class StoreActor
             listener.Replaced(root);
         }
 
-        _raft.Tell(new RaftCommand.Applied(root));
+        ReportState();
         _log.Info("applied snapshot: index {0} revision {1}", root.AppliedIndex, root.Kv.CurrentRevision);
         AnswerCompactions();                                   // a snapshot does not contain what a compaction would remove
         AnswerHeld();

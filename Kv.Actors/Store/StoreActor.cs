@@ -35,6 +35,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     private List<Proposal> _answered = [];
     private IActorRef _raft = ActorRefs.Nobody;
     private ulong _appliedTerm;
+    private bool _hasUnreportedState;                          // of a snapshot or a compaction during the recovery
     private bool _isRecovery;                                  // the log is being read
     private ulong _committedBefore;
     private long _unreportedBytes;
@@ -74,7 +75,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
                 _setup.Member.Status.HasReplayed = true;
 
                 // Raft needs the state even if no entry follows the checkpoint: as the leader it may have to send a snapshot before it can commit one.
-                if (_unreportedBytes > 0 || _setup.Member.Checkpoints.UsesSegments(_machine.Root))
+                if (_unreportedBytes > 0 || _hasUnreportedState || _setup.Member.Checkpoints.UsesSegments(_machine.Root))
                 {
                     ReportApplied();
                 }
@@ -91,6 +92,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
                 break;
             case StoreCommand.Install install:
                 _raft = from;
+                _isRecovery = install.IsRecovery;
                 Install(install);
                 break;
             default:
@@ -265,6 +267,16 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     {
         _raft.Tell(new RaftCommand.Applied(_machine.Root, _unreportedBytes));
         _unreportedBytes = 0;
+    }
+
+    /// <summary>Reports a state that no entry has made. Raft reads no message during its recovery, so each would keep its state in memory until then.</summary>
+    private void ReportState()
+    {
+        _hasUnreportedState = _isRecovery && !_setup.Member.Status.HasReplayed;
+        if (!_hasUnreportedState)
+        {
+            _raft.Tell(new RaftCommand.Applied(_machine.Root));
+        }
     }
 
     private void ApplyMembership(Entry entry)

@@ -107,6 +107,22 @@ public sealed class SnapshotInstallTests : PatientTestKit
         Assert.Equal(2, _waiting.Count);
     }
 
+    /// <summary>Regression: the report of the first snapshot waited in Raft's mailbox, so its keys could not be freed for the second.</summary>
+    [Fact]
+    public async Task Snapshots_that_are_replayed_are_reported_only_after_the_recovery()
+    {
+        var (disk, raft) = (NewDisk(1), new Recorder(Sys));
+        var first = Write(disk, "k", "ten", index: 10);
+        var second = Write(disk, "k", "twenty", index: 20);
+        var store = Sys.ActorOf(StoreProps(disk, ActorRefs.Nobody, BackgroundExecutor.Threads));
+
+        store.Tell(new StoreCommand.Install(first) { IsRecovery = true }, raft.Ref);
+        store.Tell(new StoreCommand.Install(second) { IsRecovery = true }, raft.Ref);
+        store.Tell(new StoreCommand.Recovered(Committed: 20), raft.Ref);
+
+        Assert.Equal(second, (await raft.NextAsync<RaftCommand.Applied>()).Root.Meta);
+    }
+
     [Fact]
     public async Task A_damaged_stored_snapshot_stops_the_store_and_readers_keep_their_state()
     {
