@@ -20,33 +20,18 @@ internal static class WriteAdmission
     /// <param name="alarms">The alarms raised.</param>
     public static KvError Check(InternalRaftRequest request, TakeoverState takeover, AlarmSet alarms)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(alarms);
-        ArgumentNullException.ThrowIfNull(takeover);
         if (takeover.IsActive && !IsOwn(request.BodyCase))
         {
             return KvError.TakeoverFollowing;
         }
 
-        switch (request.BodyCase)
+        if (alarms.HasCorrupt && ChangesData(request.BodyCase))
         {
-            case InternalRaftRequest.BodyOneofCase.Put:
-            case InternalRaftRequest.BodyOneofCase.Txn:
-            case InternalRaftRequest.BodyOneofCase.LeaseGrant:
-                if (alarms.HasCorrupt)
-                {
-                    return KvError.Corrupt;
-                }
-
-                return alarms.HasNoSpace && CostOf(request) > 0 ? KvError.NoSpace : KvError.None;
-            case InternalRaftRequest.BodyOneofCase.DeleteRange:
-            case InternalRaftRequest.BodyOneofCase.Compaction:
-            case InternalRaftRequest.BodyOneofCase.LeaseRevoke:
-            case InternalRaftRequest.BodyOneofCase.Module:     // a module refuses its own writes under NOSPACE
-                return alarms.HasCorrupt ? KvError.Corrupt : KvError.None;
-            default:
-                return KvError.None;
+            return KvError.Corrupt;
         }
+
+        // A module's entry has no cost here: it refuses its own writes under NOSPACE.
+        return alarms.HasNoSpace && WriteCost.Of(request) != default ? KvError.NoSpace : KvError.None;
     }
 
     /// <summary>
@@ -85,11 +70,8 @@ internal static class WriteAdmission
             or InternalRaftRequest.BodyOneofCase.ClusterVersionSet or InternalRaftRequest.BodyOneofCase.DowngradeInfoSet
             or InternalRaftRequest.BodyOneofCase.LineageSet;
 
-    private static long CostOf(InternalRaftRequest request) => request.BodyCase switch
-    {
-        InternalRaftRequest.BodyOneofCase.Put => RequestValidation.PutCost(request.Put),
-        InternalRaftRequest.BodyOneofCase.Txn => RequestValidation.PutCost(request.Txn),
-        InternalRaftRequest.BodyOneofCase.LeaseGrant => RequestValidation.LeaseGrantCost,
-        _ => 0,
-    };
+    private static bool ChangesData(InternalRaftRequest.BodyOneofCase body) =>
+        body is InternalRaftRequest.BodyOneofCase.Put or InternalRaftRequest.BodyOneofCase.Txn or InternalRaftRequest.BodyOneofCase.DeleteRange
+            or InternalRaftRequest.BodyOneofCase.LeaseGrant or InternalRaftRequest.BodyOneofCase.LeaseRevoke
+            or InternalRaftRequest.BodyOneofCase.Compaction or InternalRaftRequest.BodyOneofCase.Module;
 }
