@@ -25,7 +25,7 @@ internal sealed class DataQueue
     public long ArrayBytes { get; private set; }
 
     /// <summary>Memory that the queue holds, in bytes.</summary>
-    public long HeldBytes => _encoded + (_rest?.HeldBytes ?? 0);
+    public long HeldBytes => ArrayBytes + (_rest?.HeldBytes ?? 0);
 
     /// <summary>Prepares the queue so that adding this many rented arrays cannot fail.</summary>
     public void MakeRoom(int arrays)

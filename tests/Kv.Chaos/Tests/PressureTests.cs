@@ -22,7 +22,7 @@ public sealed class PressureTests(ITestOutputHelper output)
     private static readonly Machine _one = new(Members: 1, Mebibytes: 256, Processors: 2, HasTls: false, Disruption.None);
     private static readonly Machine _three = _one with { Members = 3 };
 
-    public static TheoryData<int> Seeds => [14, 110, 216, 411, 7009, 7011, 7031];
+    public static TheoryData<int> Seeds => [14, 110, 216, 411, 7009, 7011, 7031, 8021];
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -18,7 +18,7 @@ namespace Kv.Gateway.Tests.Http;
 public sealed class Http2PipelineRequestTests : IHttp2Application, IAsyncDisposable
 {
     private const byte Headers = 1, Settings = 4;
-    private const int PageBytes = 100_000, MemoryBytes = 500_000;
+    private const int PageBytes = 128 * 1024, MemoryBytes = 5 * PageBytes;           // whole arrays
     private readonly Pipe _toServer = new(new PipeOptions(pauseWriterThreshold: 0)), _toClient = new(new PipeOptions(pauseWriterThreshold: 0));
     private readonly FakeTimeProvider _clock = new();
     private readonly FakeResponseMemory _memory = new(static () => MemoryBytes);

@@ -50,9 +50,9 @@ public sealed class DataQueueTests
         var queue = new DataQueue();
         queue.Add(new byte[1_000_000]);
         queue.MoveTo(new ArrayBufferWriter<byte>(), 999_999);
-        Assert.Equal(1 << 20, queue.ArrayBytes);
+        Assert.Equal((1 << 20, 1 << 20), (queue.ArrayBytes, queue.HeldBytes));
         queue.MoveTo(new ArrayBufferWriter<byte>(), 1);
-        Assert.Equal(0, queue.ArrayBytes);
+        Assert.Equal((0, 0), (queue.ArrayBytes, queue.HeldBytes));
     }
 
     /// <summary>Produces the numbers from 0 upwards, in parts that are longer than requested.</summary>

@@ -396,7 +396,8 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
     {
         await SendAsync([.. _preface, .. Request(1, 300_000), .. Request(3, 300_000)]);
         await UntilAsync("data 3 16383");                    // the connection's window is closed
-        Assert.Equal((600_000 - 65_535 + (2 * ResponseMemory.StreamBytes), true), (_memory.Held, _server.Memory.IsBehind));
+        const int ArrayBytes = 5 * 64 * 1024;                  // of each response; none of them is sent whole yet
+        Assert.Equal((2 * (ArrayBytes + ResponseMemory.StreamBytes), true), (_memory.Held, _server.Memory.IsBehind));
         await SendAsync([.. Frame(Reset, 0, 1, Number(8)), .. Frame(Ping, 0, 0, new byte[8])]);
         await UntilAsync("ping ack");
         Assert.False(_server.Memory.IsBehind);
