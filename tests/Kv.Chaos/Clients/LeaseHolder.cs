@@ -138,7 +138,7 @@ internal sealed class LeaseHolder(ClientContext context, string name, int seed)
                 return LeaseAnswer.Unknown;                        // it had no effect: nothing to log
             }
         }
-        catch (IOException)
+        catch (Exception broken) when (broken is IOException or HttpRequestException)
         {
             return Log(LeaseAnswer.Unknown, TtlSeconds, Moment.Never);         // Grpc.Net.Client does not translate the failure of a stream's write
         }

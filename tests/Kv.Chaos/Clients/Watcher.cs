@@ -84,7 +84,7 @@ internal sealed class Watcher(ClientContext context, WatchLog log, int seed, boo
                 }
             }
         }
-        catch (Exception broken) when (broken is RpcException or IOException or OperationCanceledException)
+        catch (Exception broken) when (broken is RpcException or IOException or HttpRequestException or OperationCanceledException)
         {
             // The member is gone, or it is time to switch members. The next watch starts where this one ended.
         }
