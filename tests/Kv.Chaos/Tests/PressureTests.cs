@@ -103,6 +103,20 @@ public sealed class PressureTests(ITestOutputHelper output)
         return RunAsync(_one, StoreOf(fill: 0.5), roles, grants, reads, snapshots);
     }
 
+    [Fact]
+    public Task Many_clients_read_one_large_role()
+    {
+        var one = new Crowd(1, 1, Manner.Polite);
+        var role = Calls(one, "RoleAdd", static _ => new AuthRoleAddRequest { Name = "large" });
+        var grants = Calls(one, "RoleGrantPermission", static call => new AuthRoleGrantPermissionRequest
+        {
+            Name = "large",
+            Perm = new Permission { Key = Keys.New(call.NextNumber(), length: 500_000).ToBytes() },
+        });
+        var reads = Calls(new Crowd(30, 1, Manner.Polite), "RoleGet", static _ => new AuthRoleGetRequest { Role = "large" });
+        return RunAsync(_one, StoreOf(fill: 0.5), role, grants, reads);
+    }
+
     private static StorePlan StoreOf(double fill)
     {
         const int BytesPerKey = 152;
