@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
 using Kv.Testing.Processes;
 
 namespace Kv.Chaos.Pressure;
@@ -6,7 +8,7 @@ namespace Kv.Chaos.Pressure;
 /// <summary>A member with all three protocols, in its own control group. Dispose it after its server.</summary>
 internal sealed class PressureMember : IDisposable
 {
-    private static readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(10) };
+    private const int ScrapeTimeoutMs = 10_000;
 
     private readonly MemoryLimit _limit;
     private readonly int _metricsPort = FreePorts.Next();
@@ -37,7 +39,7 @@ internal sealed class PressureMember : IDisposable
     /// <summary>Returns the metrics by their names with labels.</summary>
     public async Task<Dictionary<string, double>> ReadMetricsAsync()
     {
-        var text = await _http.GetStringAsync(new Uri($"http://127.0.0.1:{_metricsPort}/metrics"));
+        var text = await Task.Factory.StartNew(Scrape, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         var metrics = new Dictionary<string, double>();
         foreach (var line in text.Split('\n').Where(static line => line is [not '#', ..]))
         {
@@ -52,4 +54,27 @@ internal sealed class PressureMember : IDisposable
     }
 
     public void Dispose() => _limit.Dispose();
+
+    /// <summary>
+    /// Uses a blocking socket, so that the timeout measures the member. When thousands of clients end, the harness's own thread pool and garbage collector
+    /// delay an <see cref="HttpClient"/> by seconds.
+    /// </summary>
+    private string Scrape()
+    {
+        try
+        {
+            using var client = new TcpClient { ReceiveTimeout = ScrapeTimeoutMs, SendTimeout = ScrapeTimeoutMs };
+            client.Connect(IPAddress.Loopback, _metricsPort);
+            client.GetStream().Write("GET /metrics HTTP/1.0\r\n\r\n"u8);
+            using var reader = new StreamReader(client.GetStream());
+            var response = reader.ReadToEnd().Split("\r\n\r\n", 2);
+            return response is [var head, var body] && head.StartsWith("HTTP/1.1 200 ", StringComparison.Ordinal)
+                ? body
+                : throw new HttpRequestException($"{Server.Name} has answered a scrape with \"{response[0]}\"");
+        }
+        catch (Exception failure) when (failure is IOException or SocketException)
+        {
+            throw new HttpRequestException($"{Server.Name} has not answered a scrape: {failure.Message}", failure);
+        }
+    }
 }
