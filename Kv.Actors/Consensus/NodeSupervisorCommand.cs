@@ -34,10 +34,4 @@ internal abstract record NodeSupervisorCommand
     /// <summary>The other members accept another process of this member instead of this one.</summary>
     /// <param name="At">The address of that process.</param>
     public sealed record RunsElsewhere(string At) : NodeSupervisorCommand;
-
-    /// <summary>Another process has taken part as this member since this one started.</summary>
-    public sealed record Replaced : NodeSupervisorCommand
-    {
-        public static Replaced Instance { get; } = new();
-    }
 }

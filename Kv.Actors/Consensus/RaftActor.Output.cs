@@ -165,7 +165,7 @@ internal sealed partial class RaftActor
         _setup.Member.Status.HighestPossibleCommit = _core.HighestPossibleCommit;
         for (var i = 0; i < messages.Count; i++)
         {
-            if (!_rollbackDetector.MaySendTo(messages[i].To))
+            if (!_rollbackDetector.MaySend(messages[i]))
             {
                 if (messages[i] is RaftMessage.InstallSnapshot)
                 {

@@ -48,7 +48,7 @@ internal sealed partial class RaftActor
             SendHandshake(answer);
         }
 
-        if (notice is not null && !_rollbackDetector.WasReplaced)
+        if (notice is not null)
         {
             _log.Error(
                 _rollbackDetector.IsInDoubt && !wasInDoubt
@@ -69,11 +69,6 @@ internal sealed partial class RaftActor
         {
             _core.StepDown();
             _setup.Member.Status.ServedBefore = null;
-        }
-
-        if (_rollbackDetector.WasReplaced)
-        {
-            Context.Parent.Tell(NodeSupervisorCommand.Replaced.Instance);
         }
 
         ShowLeftOut();

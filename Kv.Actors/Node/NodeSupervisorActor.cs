@@ -68,7 +68,6 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             _setup.Ended.TrySetResult(NodeExitReason.OtherHistory(other.Reason, _setup.Identity.Member, _setup.Settings)));
         Receive<NodeSupervisorCommand.OtherLineage>(met => EndSplit(met.Other));
         Receive<NodeSupervisorCommand.RunsElsewhere>(other => _setup.Ended.TrySetResult(NodeExitReason.RunsElsewhere(_setup.Member.Status.Self, other.At)));
-        Receive<NodeSupervisorCommand.Replaced>(_ => _setup.Ended.TrySetResult(NodeExitReason.Replaced(_setup.Member.Status.Self)));
         Receive<RemovedLongEnough>(_ => EndRemoved());
         setup.Started.TrySetResult(_actors);
     }

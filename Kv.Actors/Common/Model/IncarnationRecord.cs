@@ -73,6 +73,9 @@ public sealed record IncarnationRecord(
     /// </summary>
     internal ulong StoppedAt { get; init; }
 
+    /// <summary>The last rollback marker that each other member has had saved here in order to end a doubt.</summary>
+    internal ImmutableSortedDictionary<ulong, ulong> Fences { get; init; } = ImmutableSortedDictionary<ulong, ulong>.Empty;
+
     /// <summary>The current incarnation; higher than the one before, whatever the clock says.</summary>
     public Incarnation Current => new(Incarnations[^1]);
 
@@ -121,6 +124,7 @@ public sealed record IncarnationRecord(
             LogFile = logFile,
             LeastLogForVote = isFirst ? default : previous?.LeastLogForVote ?? default,
             LossyTerm = isFirst ? 0 : previous?.LossyTerm ?? 0,
+            Fences = previous?.Fences ?? ImmutableSortedDictionary<ulong, ulong>.Empty,
         };
     }
 
@@ -135,7 +139,7 @@ public sealed record IncarnationRecord(
         other is not null && DirectoryMadeAt == other.DirectoryMadeAt && LogIncarnation == other.LogIncarnation
             && LogFile == other.LogFile && Doubt == other.Doubt && StoppedAt == other.StoppedAt
         && LeastLogForVote == other.LeastLogForVote && LossyTerm == other.LossyTerm && Incarnations.AsSpan().SequenceEqual(other.Incarnations.AsSpan())
-        && Peers.Count == other.Peers.Count
+        && Fences.SequenceEqual(other.Fences) && Peers.Count == other.Peers.Count
         && Peers.All(peer => other.Peers.TryGetValue(peer.Key, out var incarnations) && incarnations.AsSpan().SequenceEqual(peer.Value.AsSpan()));
 
     /// <inheritdoc/>

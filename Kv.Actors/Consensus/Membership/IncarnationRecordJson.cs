@@ -9,10 +9,11 @@ namespace Kv.Actors.Membership;
 /// <summary>Converts an <see cref="IncarnationRecord"/> to the JSON of its file and back.</summary>
 /// <remarks><code>
 ///  {"file":[1765990512123456789,0],"runs":[1765990512000,1765990513000],"directory":639015873130000000,"log":1765990513000,"log-file":[1765990512123450000,0],
-///   "doubt":"…","least-log-for-vote":[3,120],"lossy-term":4,"stopped-at":131,"peers":{"8211f1d0f64f3269":[1765990500000]}}
+///   "doubt":"…","least-log-for-vote":[3,120],"lossy-term":4,"stopped-at":131,"fences":{"8211f1d0f64f3269":1765990500300},
+///   "peers":{"8211f1d0f64f3269":[1765990500000]}}
 /// </code>
 /// <c>file</c> identifies the file that the record was written to, and <c>log-file</c> the file next to the log, each by creation time and inode. Earlier
-/// releases omit both fields. Those up to 0.4.0 ignore <c>stopped-at</c>, and drop it when they start.
+/// releases omit both fields. Those up to 0.4.0 ignore <c>stopped-at</c> and <c>fences</c>, and drop them when they start.
 /// </remarks>
 public static class IncarnationRecordJson
 {
@@ -52,6 +53,7 @@ public static class IncarnationRecordJson
                 json.WriteNumber("stopped-at", record.StoppedAt);
             }
 
+            WriteFences(json, record.Fences);
             json.WriteStartObject("peers");
             foreach (var (member, incarnations) in record.Peers)
             {
@@ -77,10 +79,7 @@ public static class IncarnationRecordJson
         var peers = ImmutableSortedDictionary.CreateBuilder<ulong, ImmutableArray<ulong>>();
         foreach (var peer in MemberJson.Field(read, "peers", JsonValueKind.Object)?.EnumerateObject() ?? default)
         {
-            var id = ulong.TryParse(peer.Name, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var known)
-                ? known
-                : throw new JsonException($"{peer.Name} is not a valid id.");
-            peers[id] = Incarnations(peer.Value, peer.Name);
+            peers[IdOf(peer)] = Incarnations(peer.Value, peer.Name);
         }
 
         file = Identity(read, "file");
@@ -95,8 +94,44 @@ public static class IncarnationRecordJson
             LogFile = Identity(read, "log-file"),
             LossyTerm = NumberOrZero(read, "lossy-term", "term"),
             StoppedAt = NumberOrZero(read, "stopped-at", "index"),
+            Fences = Fences(read),
             LeastLogForVote = MemberJson.Field(read, "least-log-for-vote", JsonValueKind.Array) is { } least ? Position(least) : default,
         };
+    }
+
+    private static ulong IdOf(JsonProperty member) =>
+        ulong.TryParse(member.Name, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
+            ? id
+            : throw new JsonException($"{member.Name} is not a valid id.");
+
+    private static void WriteFences(Utf8JsonWriter json, ImmutableSortedDictionary<ulong, ulong> fences)
+    {
+        if (fences.IsEmpty)
+        {
+            return;
+        }
+
+        json.WriteStartObject("fences");
+        foreach (var (member, fence) in fences)
+        {
+            json.WriteNumber(new NodeId(member).ToString(), fence);
+        }
+
+        json.WriteEndObject();
+    }
+
+    private static ImmutableSortedDictionary<ulong, ulong> Fences(JsonElement read)
+    {
+        var fences = ImmutableSortedDictionary.CreateBuilder<ulong, ulong>();
+        if (MemberJson.Field(read, "fences", JsonValueKind.Object) is { } members)
+        {
+            foreach (var member in members.EnumerateObject())
+            {
+                fences[IdOf(member)] = NumberOrZero(members, member.Name, "rollback marker");
+            }
+        }
+
+        return fences.ToImmutable();
     }
 
     private static ulong NumberOrZero(JsonElement read, string name, string meaning)

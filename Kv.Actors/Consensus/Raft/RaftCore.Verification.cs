@@ -97,6 +97,17 @@ public sealed partial class RaftCore
         return match;
     }
 
+    /// <summary>Stops counting a member's vote and acknowledgements, because another process may have taken its place.</summary>
+    internal void ForgetPromisesOf(ulong id)
+    {
+        if (Role == Role.Candidate)
+        {
+            BecomeFollower(Term, RaftConfig.None);
+        }
+
+        ProgressOf(id)?.Reset(match: 0, next: _log.LastIndex + 1);
+    }
+
     /// <summary>Whether a log with this last entry may get this node's vote, given what this node may have lost.</summary>
     private bool MayWinVote(ulong lastIndex, ulong lastTerm) =>
         lastTerm > LeastLogForVote.Term || (lastTerm == LeastLogForVote.Term && lastIndex >= LeastLogForVote.Index);

@@ -46,6 +46,18 @@ public abstract record RaftMessage
         /// <summary>The sender's latest incarnation or rollback marker that is on its disk; 0 for none.</summary>
         public ulong Mark { get; init; }
 
+        /// <summary>A rollback marker that the receiver must save before the sender ends its doubt; 0 for none.</summary>
+        internal ulong Fence { get; init; }
+
+        /// <summary>The last fences that are on the sender's disk, each after its member's id.</summary>
+        internal ImmutableArray<ulong> SavedFences { get; init; } = [];
+
+        /// <summary>Counts the handshakes of the sender's incarnation from 1; 0 up to release 0.4.0.</summary>
+        internal ulong Number { get; init; }
+
+        /// <summary>The <see cref="Number"/> of the last handshake that the sender has received from <see cref="AnswersIncarnation"/>.</summary>
+        internal ulong AnswersNumber { get; init; }
+
         /// <summary>The voters, as far as the sender has applied its log.</summary>
         public ImmutableArray<ulong> Voters { get; init; } = [];
 

@@ -53,6 +53,10 @@ public static partial class RaftWire
                 writer.Flag(9, m.WantsAnswer);
                 WritePacked(ref writer, 10, m.Voters);
                 writer.Number(11, m.Mark);
+                writer.Number(12, m.Fence);
+                writer.Number(13, m.Number);
+                writer.Number(14, m.AnswersNumber);
+                WritePacked(ref writer, 15, m.SavedFences);
                 break;
             case RaftMessage.InstallSnapshot m:
                 writer.Nested(1, Size(m.Meta));
@@ -171,7 +175,8 @@ public static partial class RaftWire
                 return ProtoWriter.Size(1, m.AnswersIncarnation) + ProtoWriter.Size(2, m.LastIndex) + ProtoWriter.Size(3, m.LastTerm)
                     + ProtoWriter.Size(4, m.Commit) + ProtoWriter.Size(5, m.InDoubt ? 1UL : 0) + PackedSize(6, m.KnownIncarnations)
                     + ProtoWriter.Size(7, m.KnownMatch) + TermsSize(8, m.Terms) + ProtoWriter.Size(9, m.WantsAnswer ? 1UL : 0)
-                    + PackedSize(10, m.Voters) + ProtoWriter.Size(11, m.Mark);
+                    + PackedSize(10, m.Voters) + ProtoWriter.Size(11, m.Mark) + ProtoWriter.Size(12, m.Fence)
+                    + ProtoWriter.Size(13, m.Number) + ProtoWriter.Size(14, m.AnswersNumber) + PackedSize(15, m.SavedFences);
             case RaftMessage.InstallSnapshot m: return ProtoWriter.NestedSize(1, Size(m.Meta));
             default:
                 var n = FieldsOf(message);
@@ -244,6 +249,8 @@ public static partial class RaftWire
         var reader = new ProtoReader(body);
         Fields n = default;
         var (inDoubt, wantsAnswer, incarnations, voters) = (false, false, new List<ulong>(), new List<ulong>());
+        ulong fence = 0, number = 0, answersNumber = 0;
+        List<ulong> savedFences = [];
         List<TermStart>? terms = null;
         while (reader.NextField() is > 0 and var field)
         {
@@ -260,6 +267,10 @@ public static partial class RaftWire
                 case 9: wantsAnswer = reader.Flag(); break;
                 case 10: reader.Numbers(voters); break;
                 case 11: n.Eight = reader.Number(); break;
+                case 12: fence = reader.Number(); break;
+                case 13: number = reader.Number(); break;
+                case 14: answersNumber = reader.Number(); break;
+                case 15: reader.Numbers(savedFences); break;
                 default: reader.Skip(); break;
             }
         }
@@ -272,6 +283,10 @@ public static partial class RaftWire
             WantsAnswer = wantsAnswer,
             Voters = [.. voters],
             Mark = n.Eight,
+            Fence = fence,
+            SavedFences = [.. savedFences],
+            Number = number,
+            AnswersNumber = answersNumber,
         };
     }
 

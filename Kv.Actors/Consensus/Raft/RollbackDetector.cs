@@ -13,7 +13,8 @@ namespace Kv.Actors.Raft;
 ///  a starts (incarnation 7)              b (incarnation 3)
 ///  Handshake(answers 0) ─────────────►   b knows incarnation 7; its leader's progress of a is set to what a still has
 ///                       ◄────────────  Handshake(answers 7, known incarnations 5 6, known match 331)
-///  Handshake(answers 3) ─────────────►   both may send now
+///  Handshake(answers 3) ─────────────►   b may send now
+///  a may send now       ◄────────────  Handshake(answers 7)
 /// </code>
 /// A handshake reveals three things. If the committed entries of two members come from different elections, each drops the other's messages. If the other
 /// member knows a later incarnation of this one, or an acknowledged entry that is missing here, this member's disk was rolled back, and it is in doubt. And if
@@ -30,7 +31,7 @@ namespace Kv.Actors.Raft;
 /// <param name="id">This member.</param>
 /// <param name="record">The incarnations that its data directory knows of.</param>
 /// <param name="graceTicks">Ticks for which a majority with lost data waits for the other members.</param>
-internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int graceTicks)
+internal sealed partial class RollbackDetector(ulong id, IncarnationRecord record, int graceTicks)
 {
     /// <summary>
     /// Terms that a majority with lost data skips if members are missing. Those may have entries of terms that the majority has forgotten. Even one uncommitted
@@ -39,7 +40,6 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     public const ulong SkippedTerms = 1_000_000;
 
     private readonly SortedDictionary<ulong, Peer> _peers = [];
-    private readonly HashSet<ulong> _laterRuns = [];           // those that this process has learned of from others
     private ImmutableArray<ulong> _incarnations = record.Incarnations;
     private ulong _doubtedMatch;
     private string? _lastDoubt;
@@ -47,6 +47,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     private (ulong Term, ulong Index) _lossyEnd = (record.LossyTerm, ulong.MaxValue);
     private (ulong Term, ulong Vote, ulong LastIndex) _marked;
     private ulong _mark = record.Current.Value;
+    private ulong _handshakes;
 
     /// <summary>
     /// Whether an initial member waits for all other initial members, instead of continuing with a majority after the grace period. A majority that has lost
@@ -65,12 +66,6 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     /// must not take part under this id.
     /// </summary>
     public bool HasLostData { get; private set; }
-
-    /// <summary>
-    /// Whether another process has taken part as this member while this one was paused or cut off. The answers to this incarnation may be older than that
-    /// process's promises, so the doubt ends only with a restart.
-    /// </summary>
-    public bool WasReplaced { get; private set; }
 
     /// <summary>The members whose messages are dropped, with the reason.</summary>
     public IEnumerable<KeyValuePair<ulong, string>> LeftOut =>
@@ -92,7 +87,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     }
 
     /// <summary>Whether a member knows this incarnation and so accepts its messages.</summary>
-    public bool MaySendTo(ulong member) => _peers.TryGetValue(member, out var peer) && peer.KnowsUs && peer.Conflict is null;
+    public bool MaySendTo(ulong member) => !IsInDoubt && _peers.TryGetValue(member, out var peer) && peer.KnowsUs && peer.Conflict is null;
 
     /// <summary>The latest incarnation heard of a member; 0 for none.</summary>
     public ulong IncarnationOf(ulong member) => _peers.GetValueOrDefault(member)?.Incarnation ?? 0;
@@ -124,10 +119,16 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         var vouches = Vouches(core);
         foreach (var member in members.Order())
         {
-            if (member != id && Of(member) is var peer
-                && (asksAgain || peer.IsAnother || peer.IsOutdated || !peer.IsComplete || peer.ToldMark != _mark || peer.ToldVouches != vouches))
+            if (member == id)
             {
-                (due ??= []).Add(CreateHandshake(core, member, peer, wantsAnswer: asksAgain || peer.IsAnother || peer.IsOutdated || !peer.KnowsUs));
+                continue;
+            }
+
+            var peer = Of(member);
+            var wantsAnswer = asksAgain || peer.IsAnother || !peer.KnowsUs || !KnowsFences(peer) || (_fence != 0 && !HasFence(member));
+            if (wantsAnswer || peer.ToldMark != _mark || peer.ToldVouches != vouches)
+            {
+                (due ??= []).Add(CreateHandshake(core, member, peer, wantsAnswer));
             }
         }
 
@@ -153,11 +154,15 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
             // Only committed entries count, because others may have been removed legitimately.
             peer.KnownMatch = Math.Min(core.PeerRestarted(message.From, message.LastIndex, message.Terms), core.Log.Committed);
             (peer.Incarnation, peer.KnowsUs, peer.Conflict) = (message.Incarnation, false, null);
+            peer.FirstHandshake = _handshakes + 1;
         }
 
-        // A member that did not restart asks for no answer. It must first be told of the other processes that used its id and may have made promises.
-        (peer.Latest, peer.IsAnother, peer.IsRemembered, peer.IsUntold) = (message, false, false, isAnother && !message.WantsAnswer);
-        peer.IsOutdated = false;
+        // It must first be told of the other processes that used its id and may have made promises. Up to release 0.4.0, handshakes have no numbers, and only
+        // a member that did not restart can be recognized: it asks for no answer.
+        var wasUntold = isAnother || peer.IsUntold;
+        peer.IsUntold = message.Number == 0 ? isAnother && !message.WantsAnswer : wasUntold && !AnswersSince(message, peer.FirstHandshake);
+        (peer.Latest, peer.IsAnother, peer.IsRemembered) = (message, false, false);
+        TakeFences(core, message);
         if (!message.InDoubt)
         {
             Remember(peer);
@@ -171,6 +176,9 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
 
         return Compare(core, message, peer);
     }
+
+    private bool AnswersSince(RaftMessage.Handshake message, ulong number) =>
+        message.AnswersIncarnation == record.Current.Value && message.AnswersNumber >= number;
 
     /// <summary>
     /// Inspects a message before it is processed or dropped. If its incarnation differs from that of the last handshake, the member is asked for its
@@ -201,14 +209,11 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     private static void Remember(Peer peer)
     {
         peer.IsRemembered = true;
-        foreach (var number in (ReadOnlySpan<ulong>)[peer.Latest!.Incarnation, peer.Latest.Mark])
-        {
-            if (number != 0 && !peer.Incarnations.Contains(number))
-            {
-                peer.Incarnations = [.. peer.Incarnations.Append(number).Order().TakeLast(IncarnationRecord.MaxIncarnations)];
-            }
-        }
+        peer.Incarnations = Add(Add(peer.Incarnations, peer.Latest!.Incarnation), peer.Latest.Mark);
     }
+
+    private static ImmutableArray<ulong> Add(ImmutableArray<ulong> numbers, ulong number) =>
+        number == 0 || numbers.Contains(number) ? numbers : [.. numbers.Append(number).Order().TakeLast(IncarnationRecord.MaxIncarnations)];
 
     private string? Compare(RaftCore core, RaftMessage.Handshake message, Peer peer)
     {
@@ -235,21 +240,15 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
 
         // Also while in doubt, so that these do not cause a new doubt afterwards.
         _incarnations = [.. _incarnations.Concat(forgotten).Order().TakeLast(IncarnationRecord.MaxIncarnations)];
-        _laterRuns.UnionWith(forgotten.Where(run => run > record.Current.Value));      // an earlier one may be news because its handshake was delayed
-        WasReplaced |= peer.Reported is { } reported && message.KnownIncarnations.Except(reported).Any(_laterRuns.Contains);
-        peer.Reported ??= message.KnownIncarnations;
+        _fence = forgotten.Count > 0 ? 0 : _fence;             // the other process may know this fence already
         if (IsInDoubt)
         {
             return null;
         }
 
-        if (forgotten.Count > 0 || WasReplaced)
+        if (forgotten.Count > 0)
         {
             Doubt = $"member {message.From:x} has heard of a run of this member that its data directory does not know: it is an old copy";
-            foreach (var other in _peers.Values.Where(other => other != peer))
-            {
-                other.IsOutdated = true;
-            }
         }
         else if (!core.IsCatchingUpForVote && message.KnownMatch > Math.Max(core.Log.LastIndex, _doubtedMatch))
         {
@@ -273,15 +272,23 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         if (promised != _marked && !IsInDoubt)
         {
             _marked = promised;
-            _incarnations = [.. _incarnations.TakeLast(IncarnationRecord.MaxIncarnations - 1), Math.Max(now.Value, _incarnations[^1] + 1 + (now.Value % 1000))];
+            AddMark(now);
         }
     }
 
-    /// <summary>Records that an incarnation record, and with it its last rollback marker, is on disk.</summary>
+    private ulong AddMark(Incarnation now)
+    {
+        var mark = Math.Max(now.Value, _incarnations[^1] + 1 + (now.Value % 1000));
+        _incarnations = Add(_incarnations, mark);
+        return mark;
+    }
+
+    /// <summary>Records that an incarnation record is on disk, and with it its last rollback marker and the fences of other members.</summary>
     public void Saved(IncarnationRecord saved)
     {
         ArgumentNullException.ThrowIfNull(saved);
         _mark = saved.Incarnations[^1];
+        FencesSaved(saved);
     }
 
     /// <summary>Whether an incarnation is missing in this directory's record, although the record goes back that far.</summary>
@@ -299,7 +306,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     {
         ArgumentNullException.ThrowIfNull(core);
         isLossy = false;
-        if (!IsInDoubt || HasLostData || WasReplaced)
+        if (!IsInDoubt || HasLostData)
         {
             return false;
         }
@@ -312,17 +319,22 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
 
         var voters = all.Where(voter => voter != id).ToList();
         var heard = voters.Select(AnswerOf).OfType<RaftMessage.Handshake>().ToList();
-        var isVoterMissing = heard.Count < voters.Count;
-        var majority = (all.Length / 2) + 1;
-        var forgetful = heard.Count(static peer => peer.InDoubt);
-        var hasMajorityForgotten = voters.Count > 0 && forgetful + 1 >= majority;
-        // At a first start, this member has lost nothing. Only the missing members may have data, so a shorter wait is enough.
-        var isGraceOver = IncarnationRecord.IsFirstStart(Doubt) ? !NeedsAllInitialMembers && _ticksInDoubt >= graceTicks / 2 : _ticksInDoubt >= graceTicks;
-        if (isVoterMissing && heard.Count - forgetful < majority && !(hasMajorityForgotten && isGraceOver))
+        if (!AreEnough(heard, voters.Count, all.Length))
         {
             return false;
         }
 
+        if (!IncarnationRecord.IsFirstStart(Doubt))
+        {
+            _fence = _fence == 0 ? AddMark(record.Current) : _fence;
+            if (!AreEnough([.. heard.Where(answer => HasFence(answer.From))], voters.Count, all.Length))
+            {
+                return false;
+            }
+        }
+
+        var isVoterMissing = heard.Count < voters.Count;
+        var hasMajorityForgotten = voters.Count > 0 && HasMajorityForgotten(heard, all.Length);
         var term = heard.Select(static peer => peer.Term).Append(core.Term).Max();
         var (lastTerm, lastIndex) = heard.Select(static peer => (peer.LastTerm, peer.LastIndex)).Append((core.Log.LastTerm, core.Log.LastIndex)).Max();
         isLossy = hasMajorityForgotten && lastTerm > 1;        // term 1 has only the entries that create the cluster
@@ -331,11 +343,25 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
             term += SkippedTerms;
         }
 
-        (_lastDoubt, Doubt) = (Doubt, null);
+        (_lastDoubt, Doubt, _fence) = (Doubt, null, 0);
         core.ResumeInDoubt(term, lastTerm, lastIndex);
         _lossyEnd = hasMajorityForgotten ? (core.Term, lastIndex) : default;
         return true;
     }
+
+    /// <param name="answers">The answers of other voters.</param>
+    /// <param name="others">The number of voters besides this member.</param>
+    /// <param name="voters">The number of all voters.</param>
+    private bool AreEnough(List<RaftMessage.Handshake> answers, int others, int voters)
+    {
+        // At a first start, this member has lost nothing. Only the missing members may have data, so a shorter wait is enough.
+        var isGraceOver = IncarnationRecord.IsFirstStart(Doubt) ? !NeedsAllInitialMembers && _ticksInDoubt >= graceTicks / 2 : _ticksInDoubt >= graceTicks;
+        var vouching = answers.Count(static answer => !answer.InDoubt);
+        return answers.Count == others || vouching > voters / 2 || (isGraceOver && HasMajorityForgotten(answers, voters));
+    }
+
+    private static bool HasMajorityForgotten(List<RaftMessage.Handshake> answers, int voters) =>
+        answers.Count(static answer => answer.InDoubt) + 1 > voters / 2;
 
     /// <summary>
     /// Returns the voters that a member in doubt waits for, those whose messages are dropped included; none until its own log shows
@@ -344,12 +370,12 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     public IReadOnlyList<ulong> Missing(RaftCore core)
     {
         ArgumentNullException.ThrowIfNull(core);
-        return [.. VotersOf(core).Where(voter => voter != id && AnswerOf(voter) is null)];
+        return [.. VotersOf(core).Where(voter => voter != id && (_fence == 0 ? AnswerOf(voter) is null : !HasFence(voter)))];
     }
 
     /// <summary>Returns a member's handshake to this incarnation; null if there is none, or its messages are dropped.</summary>
     private RaftMessage.Handshake? AnswerOf(ulong member) =>
-        _peers.GetValueOrDefault(member) is { KnowsUs: true, IsOutdated: false, Conflict: null, Latest: var latest } ? latest : null;
+        _peers.GetValueOrDefault(member) is { KnowsUs: true, Conflict: null, Latest: var latest } ? latest : null;
 
     /// <summary>
     /// Determines the current voters as far as this member can know them. An old copy of the data may predate members that it later acknowledged entries with;
@@ -388,6 +414,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
             Doubt = Doubt ?? (core.IsResumptionDurable ? null : _lastDoubt),
             LeastLogForVote = core.LeastLogForVote,
             LossyTerm = IsLossy(core) ? _lossyEnd.Term : 0,
+            Fences = _fences,
             Peers = record.Peers.SetItems(
                 _peers.Where(static peer => !peer.Value.Incarnations.IsEmpty).Select(static peer => KeyValuePair.Create(peer.Key, peer.Value.Incarnations))),
         };
@@ -411,6 +438,10 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
             Term = core.Term,
             Incarnation = record.Current.Value,
             Mark = _mark,
+            Fence = _fence,
+            SavedFences = [.. _savedFences.SelectMany(static fence => (ulong[])[fence.Key, fence.Value])],
+            Number = ++_handshakes,
+            AnswersNumber = peer.Latest?.Number ?? 0,
             WantsAnswer = wantsAnswer,
             Voters = core.ConfState.AllVoters,
         };
@@ -423,7 +454,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     {
         if (!_peers.TryGetValue(member, out var peer))
         {
-            _peers.Add(member, peer = new Peer { Incarnations = record.Peers.GetValueOrDefault(member, []) });
+            var known = Add(record.Peers.GetValueOrDefault(member, []), record.Fences.GetValueOrDefault(member));
+            _peers.Add(member, peer = new Peer { Incarnations = known });
         }
 
         return peer;
@@ -454,18 +486,16 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         /// <summary>Whether messages come from another incarnation than the last handshake.</summary>
         public bool IsAnother { get; set; }
 
-        /// <summary>Whether its last handshake is older than the doubt, and so perhaps older than the promises of the unknown run.</summary>
-        public bool IsOutdated { get; set; }
+        /// <summary>The number of this member's first handshake to its incarnation, since another one was heard.</summary>
+        public ulong FirstHandshake { get; set; }
 
-        /// <summary>The runs of this member that its first answer to this incarnation listed.</summary>
-        public ImmutableArray<ulong>? Reported { get; set; }
+        /// <summary>The number of this member's first handshake since it has saved the fence of a third member.</summary>
+        public ulong FirstWithFences { get; set; }
 
         /// <summary>Whether it has yet to be told of the other incarnations that are known here.</summary>
         public bool IsUntold { get; set; }
 
         /// <summary>Whether <see cref="Incarnations"/> contains the incarnation and rollback marker of the last handshake.</summary>
         public bool IsRemembered { get; set; }
-
-        public bool IsComplete => KnowsUs && Latest is not null;
     }
 }

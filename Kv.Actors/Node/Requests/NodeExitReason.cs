@@ -32,10 +32,6 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
         + "The other members stay connected to the first process. To move the member here, "
         + "stop the other process first. To test a copy, start it on other ports with --force-new-cluster, which makes it a cluster of one");
 
-    internal static NodeExitReason Replaced(NodeId member) => new(
-        $"a second process has served as member {member} while this one was paused or cut off, and may have acknowledged writes that are missing here. "
-        + "Make sure that the other process stays stopped, and start this one again: it then catches up before it votes");
-
     /// <summary>A running member learns that it has served before and lost its data. The outcome is the same as when start-up detects this.</summary>
     internal static NodeExitReason LostData(NodeId member, KvSettings settings) => settings.ManagesMembers
         ? Repaired($"{InitialCluster.AlreadyBootstrapped(member)}, and {settings.DataDir} does not hold the data of {settings.Name}")

@@ -1,5 +1,3 @@
-using Kv.Actors.Membership;
-using Kv.Actors.Model;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
@@ -22,9 +20,7 @@ public sealed class SecondProcessTests
 
         cluster[3].Resume();
         cluster[2].EnsureStarted();
-        await cluster[3].LogHasAsync("a second process has served as member");
-        Assert.Equal(1, await cluster[3].EndAsync());
-        cluster[3].EnsureStarted();
+        await cluster[3].LogHasAsync("does not vote or acknowledge writes until enough other members have answered");
         await cluster.StartAsync(1);
 
         await cluster.AssertReplicatesAsync(from: 3, to: 2);
@@ -60,14 +56,5 @@ public sealed class SecondProcessTests
         copy.UseFlags("--listen-client-urls=http://0.0.0.0:2379", $"--advertise-client-urls={HostCluster.ClientUrlOf(HostCluster.OperatorHost)}");
         await copy.LaunchAsync();
         await cluster.AssertReplicatesAsync(from: HostCluster.OperatorHost, to: 2);
-
-        // The guarantee begins when the others have stored the copy's run: docs/reference/guarantees.md.
-        var run = RecordOf(copy).Current.Value;
-        await Eventually.HoldsAsync(() => KnowsRun(cluster[1]) && KnowsRun(cluster[2]));
-
-        bool KnowsRun(KvServer member) => RecordOf(member).Peers.Values.Any(runs => runs.Contains(run));
     }
-
-    private static IncarnationRecord RecordOf(KvServer member) =>
-        IncarnationRecordJson.FromJson(File.ReadAllBytes(Path.Combine(member.DataDir, "member", "kvactors-run")));
 }

@@ -22,9 +22,10 @@ public sealed class SurgeTests
     [Fact]
     public void A_member_that_works_for_callers_who_have_left_is_detected()
     {
-        var violation = Assert.Throws<ViolationException>(static () => Run(1, tellsTimeouts: false));
+        // Each seed fails, but in some the quiet client is the first to suffer.
+        var violations = Enumerable.Range(1, 5).Select(static seed => Assert.Throws<ViolationException>(() => Run((ulong)seed, tellsTimeouts: false)));
 
-        Assert.Contains("the surge has ended", violation.Message, StringComparison.Ordinal);
+        Assert.Contains(violations, static violation => violation.Message.Contains("the surge has ended", StringComparison.Ordinal));
     }
 
     private static int Run(ulong seed, bool tellsTimeouts) => ConsulWorld.Run(

@@ -405,12 +405,6 @@ internal sealed class SimMachine
             return;
         }
 
-        // After a jump of the clock, a late handshake of the run before a rollback looks like that of a later run. A restart clears it.
-        if (HasForgotten && why.Contains("a second process has served", StringComparison.Ordinal))
-        {
-            return;
-        }
-
         if (!HasHistoryDamage && DamagedFiles.Any(name => why.Contains(name, StringComparison.Ordinal)))
         {
             var refuses = !IsServing && Checkers.Refusal.IsClear(why);

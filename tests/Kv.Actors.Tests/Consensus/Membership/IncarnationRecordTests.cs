@@ -28,9 +28,10 @@ public sealed class IncarnationRecordTests
             """{"file":[1766577953715878741,0],"runs":[1000,2000],"directory":70,"log":0,"log-file":[0,17],"doubt":"why","peers":{"9":[700,800],"ab":[900]}}""",
             Encoding.UTF8.GetString(record.ToJson(file)));
         Assert.Equal((record, file), (IncarnationRecordJson.FromJson(record.ToJson(file), out var found), found));
-        record = _first with { LeastLogForVote = (3, 120), LossyTerm = 4 };
+        record = _first with { LeastLogForVote = (3, 120), LossyTerm = 4, Fences = _first.Fences.Add(0xab, 1234) };
         Assert.Equal(
-            """{"runs":[1000],"directory":70,"log":0,"least-log-for-vote":[3,120],"lossy-term":4,"peers":{}}""", Encoding.UTF8.GetString(record.ToJson()));
+            """{"runs":[1000],"directory":70,"log":0,"least-log-for-vote":[3,120],"lossy-term":4,"fences":{"ab":1234},"peers":{}}""",
+            Encoding.UTF8.GetString(record.ToJson()));
         Assert.Equal(record, IncarnationRecordJson.FromJson(record.ToJson()));
     }
 

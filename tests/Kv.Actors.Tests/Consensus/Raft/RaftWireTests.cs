@@ -160,6 +160,7 @@ public sealed class RaftWireTests
             new RaftMessage.Handshake(4, 12, 2, 11, InDoubt: true, [1, 2, 3], 10, new TermHistory([new(1, 1, 7), new(2, 8, ulong.MaxValue)]))
             {
                 From = 1, To = 2, Term = 3, Incarnation = 5, WantsAnswer = true, Voters = [1, 2, 300], Mark = 1UL << 41,
+                Fence = 1UL << 42, Number = 8, AnswersNumber = 9, SavedFences = [300, 1UL << 43],
             },
             new RaftMessage.AppendAccepted(7) { From = 1, To = 2, Term = 3 },
             new RaftMessage.AppendRejected(7, 5, 2) { From = 1, To = 2, Term = 3 },

@@ -5,7 +5,7 @@ using Xunit;
 namespace Kv.Actors.Tests.Raft;
 
 /// <summary>Tests members whose disks may have been rolled back: when they vote again, and whose messages are dropped.</summary>
-public sealed class RollbackDetectorTests
+public sealed partial class RollbackDetectorTests
 {
     private const int Grace = 20;
     private static readonly ConfState _three = new([1, 2, 3]);
@@ -21,7 +21,7 @@ public sealed class RollbackDetectorTests
         var (a, b) = (Member(1), Member(2));
         Assert.False(a.Peers.MaySendTo(2));
         Assert.False(b.Peers.Admits(new RaftMessage.Heartbeat(0, 0) { From = 1, To = 2, Term = 3, Incarnation = 100 }));
-        Assert.Equal(3, ShakeHands(a, b));
+        Assert.Equal(4, ShakeHands(a, b));
         Assert.True(a.Peers.MaySendTo(2) && b.Peers.MaySendTo(1));
         Assert.True(b.Peers.Admits(new RaftMessage.Heartbeat(0, 0) { From = 1, To = 2, Term = 3, Incarnation = 100 }));
         Assert.Empty(a.Due(2));
@@ -34,8 +34,20 @@ public sealed class RollbackDetectorTests
         var (a, b) = (Member(1), Member(2));
         a.Due(2);                                              // lost
         b.Take(Assert.Single(a.Due(2)));                       // the answer is lost
-        Assert.Equal(2, ShakeHands(b, a));
+        Assert.Equal(3, ShakeHands(b, a));
         Assert.True(a.Peers.MaySendTo(2) && b.Peers.MaySendTo(1));
+    }
+
+    [Fact]
+    public void A_first_handshake_that_arrives_last_changes_nothing()
+    {
+        var (a, b) = (Member(1), Member(2));
+        var overtaken = Assert.Single(a.Due(2));
+        ShakeHands(a, b);
+
+        b.Take(overtaken);
+
+        Assert.True(b.Peers.Admits(new RaftMessage.Heartbeat(0, 0) { From = 1, To = 2, Term = 3, Incarnation = 100 }));
     }
 
     [Fact]
@@ -90,9 +102,9 @@ public sealed class RollbackDetectorTests
         var old = Member(1, last: 12, commit: 12, evidence: Incarnations(100, 102));
         ShakeHands(old, b);
         Assert.True(old.Peers.IsInDoubt);
-        Assert.False(old.Peers.TryEndDoubt(old.Core, out _));  // the third might know more
+        Assert.False(old.Resumes(out _));                      // the third might know more
         ShakeHands(old, c);
-        Assert.True(old.Peers.TryEndDoubt(old.Core, out var isLossy));
+        Assert.True(old.Resumes(out var isLossy));
         Assert.Equal((false, true, 1UL), (isLossy, old.Core.IsCatchingUpForVote, old.Core.Vote));
         Assert.Contains(101UL, old.Peers.Record(old.Core).Incarnations);
         Assert.NotNull(old.Peers.Record(old.Core).Doubt);   // a restart now must not forget it
@@ -125,7 +137,7 @@ public sealed class RollbackDetectorTests
         var old = Member(1, last: 12, commit: 12, evidence: Doubtful(1));
         ShakeHands(old, Member(2));
         ShakeHands(old, Member(3));
-        Assert.True(old.Peers.TryEndDoubt(old.Core, out _));
+        Assert.True(old.Resumes(out _));
         Assert.NotNull(old.Peers.Record(old.Core).Doubt);      // its disk does not rule out its possible earlier votes yet
         old.Core.Advance(old.Core.TakeReady());
         var record = old.Peers.Record(old.Core);
@@ -182,13 +194,13 @@ public sealed class RollbackDetectorTests
     public void A_copy_from_before_a_new_member_knew_the_voters_uses_the_voters_that_it_was_given()
     {
         var old = Member(1, last: 10, commit: 10, evidence: Doubtful(1), conf: ConfState.Empty);
-        Assert.False(old.Peers.TryEndDoubt(old.Core, out _));
+        Assert.False(old.Resumes(out _));
         old.Peers.Due(old.Core, [2, 3]);
         ShakeHands(old, Member(2));
         Assert.Equal([3UL], old.Peers.Missing(old.Core));
-        Assert.False(old.Peers.TryEndDoubt(old.Core, out _));
+        Assert.False(old.Resumes(out _));
         ShakeHands(old, Member(3));
-        Assert.True(old.Peers.TryEndDoubt(old.Core, out _));
+        Assert.True(old.Resumes(out _));
         Assert.True(old.Core.IsCatchingUpForVote);
     }
 
@@ -211,7 +223,7 @@ public sealed class RollbackDetectorTests
         var old = Member(1, last: 12, commit: 12, evidence: Incarnations(100, 101) with { Doubt = "it was copied" });
         ShakeHands(old, Member(2, last: 15, commit: 12));
         ShakeHands(old, Member(3, last: 20, commit: 20, term: 6));
-        Assert.True(old.Peers.TryEndDoubt(old.Core, out _));
+        Assert.True(old.Resumes(out _));
         Assert.Equal(6UL, old.Core.Term);
         Assert.False(Votes(old.Core, term: 6, lastIndex: 20));
         Assert.False(Votes(old.Core, term: 7, lastIndex: 15));
@@ -225,11 +237,11 @@ public sealed class RollbackDetectorTests
         ShakeHands(b, c);
         for (var tick = 0; tick < Grace; tick++)
         {
-            Assert.False(b.Peers.TryEndDoubt(b.Core, out _));
+            Assert.False(b.Resumes(out _));
             b.Peers.Tick();
         }
 
-        Assert.True(b.Peers.TryEndDoubt(b.Core, out var isLossy));
+        Assert.True(b.Resumes(out var isLossy));
         Assert.True(isLossy);
         Assert.True(Votes(b.Core, term: b.Core.Term + 1, lastIndex: 12));
     }
@@ -243,12 +255,12 @@ public sealed class RollbackDetectorTests
         foreach (var member in (Node[])[b, c])
         {
             Wait(member, Grace);
-            Assert.True(member.Peers.TryEndDoubt(member.Core, out _));
+            Assert.True(member.Resumes(out _));
         }
 
-        Lead(b, c);
-        Assert.Equal(13UL, b.Core.Log.Committed);
-        Assert.False(Votes(c.Core, term: c.Core.Term + 100, lastIndex: 13, lastTerm: 50));
+        Lead(c, b);
+        Assert.Equal(13UL, c.Core.Log.Committed);
+        Assert.False(Votes(b.Core, term: b.Core.Term + 100, lastIndex: 13, lastTerm: 50));
     }
 
     [Fact]
@@ -259,7 +271,7 @@ public sealed class RollbackDetectorTests
         var c = Member(3, evidence: Doubtful(3));
         ShakeHands(a, b);
         ShakeHands(a, c);
-        Assert.True(a.Peers.TryEndDoubt(a.Core, out _));
+        Assert.True(a.Resumes(out _));
         Assert.Equal(3UL, a.Core.Term);
     }
 
@@ -270,14 +282,14 @@ public sealed class RollbackDetectorTests
         var (b, c) = (Member(2, last: 12, commit: 12, evidence: Doubtful(2)), Member(3, last: 12, commit: 12, evidence: Doubtful(3)));
         ShakeHands(b, c);
         Wait(b, Grace);
-        Assert.True(b.Peers.TryEndDoubt(b.Core, out _));
+        Assert.True(b.Resumes(out _));
         b.Core.Advance(b.Core.TakeReady());
         Assert.Equal(3 + RollbackDetector.SkippedTerms, b.Peers.Record(b.Core).LossyTerm);
 
         var again = Member(2, last: 12, commit: 12, evidence: IncarnationRecord.Next(b.Peers.Record(b.Core), new Incarnation(1000), 0, isFirst: false));
         ShakeHands(again, c);
         Wait(c, Grace);
-        Assert.True(c.Peers.TryEndDoubt(c.Core, out var isLossy));
+        Assert.True(c.Resumes(out var isLossy));
         Assert.True(isLossy);
         Lead(c, again);
         Assert.Equal(0UL, c.Peers.Record(c.Core).LossyTerm);
@@ -294,7 +306,7 @@ public sealed class RollbackDetectorTests
         ShakeHands(b, a);
         Assert.True(b.Peers.IsInDoubt);
         Wait(c, Grace);
-        Assert.False(c.Peers.TryEndDoubt(c.Core, out _));
+        Assert.False(c.Resumes(out _));
         var asked = 0;
         for (var tick = 0; tick < Grace; tick++)
         {
@@ -303,7 +315,7 @@ public sealed class RollbackDetectorTests
         }
 
         Assert.Equal(2, asked);
-        Assert.True(c.Peers.TryEndDoubt(c.Core, out _));
+        Assert.True(c.Resumes(out _));
     }
 
     /// <summary>Machines are installed one after another. Regression: the second assumed that the first had lost nothing, and waited for the third.</summary>
@@ -312,21 +324,21 @@ public sealed class RollbackDetectorTests
     {
         var (a, b, c) = (InitialNode(1), InitialNode(2), InitialNode(3));
         Wait(a, 10 * Grace);
-        Assert.False(a.Peers.TryEndDoubt(a.Core, out _));
+        Assert.False(a.Resumes(out _));
         ShakeHands(b, a);
-        Assert.True(a.Peers.TryEndDoubt(a.Core, out var isLossy));
+        Assert.True(a.Resumes(out var isLossy));
         ShakeHands(a, b);
-        Assert.False(b.Peers.TryEndDoubt(b.Core, out _));      // the third may answer yet
+        Assert.False(b.Resumes(out _));                        // the third may answer yet
         Wait(b, Grace / 2);
-        Assert.True(b.Peers.TryEndDoubt(b.Core, out var isLossyToo));
+        Assert.True(b.Resumes(out var isLossyToo));
         Assert.False(isLossy || isLossyToo);                   // initial members have nothing to lose
 
         Lead(b, a);
         ShakeHands(c, a);
         Wait(c, 10 * Grace);
-        Assert.False(c.Peers.TryEndDoubt(c.Core, out _));      // only b can know what it acknowledged before its disk was emptied
+        Assert.False(c.Resumes(out _));                        // only b can know what it acknowledged before its disk was emptied
         ShakeHands(c, b);
-        Assert.True(c.Peers.TryEndDoubt(c.Core, out _));
+        Assert.True(c.Resumes(out _));
     }
 
     /// <summary>
@@ -340,7 +352,7 @@ public sealed class RollbackDetectorTests
         ShakeHands(old, b);
         ShakeHands(old, Member(3));
         Assert.Empty(old.Due(2));
-        Assert.True(old.Peers.TryEndDoubt(old.Core, out _));
+        Assert.True(old.Resumes(out _));
         Assert.False(Assert.IsType<RaftMessage.Handshake>(Assert.Single(old.Due(2))).InDoubt);
         Assert.Empty(old.Due(2));
     }
@@ -353,12 +365,12 @@ public sealed class RollbackDetectorTests
         for (var tick = 0; tick < 10 * Grace; tick++)
         {
             c.Peers.Tick();
-            Assert.False(c.Peers.TryEndDoubt(c.Core, out _));
+            Assert.False(c.Resumes(out _));
         }
 
         Assert.Equal([1UL], c.Peers.Missing(c.Core));
         ShakeHands(c, Member(1));
-        Assert.True(c.Peers.TryEndDoubt(c.Core, out var isLossy));
+        Assert.True(c.Resumes(out var isLossy));
         Assert.False(isLossy);
     }
 
@@ -369,7 +381,7 @@ public sealed class RollbackDetectorTests
         var old = Member(1, last: 12, commit: 12, evidence: Doubtful(1));
         old.Take(Assert.Single(Member(2).Due(1)));             // a handshake to nobody in particular
         ShakeHands(old, Member(3));
-        Assert.False(old.Peers.TryEndDoubt(old.Core, out _));
+        Assert.False(old.Resumes(out _));
         Assert.Equal([2UL], old.Peers.Missing(old.Core));
         old.Peers.LeaveOut(3, "it has another history");
         Assert.Equal([2UL, 3UL], old.Peers.Missing(old.Core));
@@ -384,7 +396,7 @@ public sealed class RollbackDetectorTests
         Assert.Equal(16UL, b.Core.Log.LastIndex);
         ShakeHands(old, b);
         ShakeHands(old, Member(3, last: 12, commit: 12));
-        Assert.True(old.Peers.TryEndDoubt(old.Core, out _));
+        Assert.True(old.Resumes(out _));
         Assert.Equal((3UL, 15UL), old.Core.LeastLogForVote);
     }
 
@@ -396,7 +408,8 @@ public sealed class RollbackDetectorTests
         var old = Member(1, last: 12, commit: 12, evidence: Incarnations(100, 500));
         ShakeHands(old, b);
         Assert.True(old.Peers.IsInDoubt);
-        Assert.True(b.Peers.MaySendTo(1) && old.Peers.MaySendTo(2));
+        Assert.True(b.Peers.MaySendTo(1));
+        Assert.Equal([3UL], old.Peers.Missing(old.Core));
         Assert.Equal([100UL, 500, 900], old.Peers.Record(old.Core).Incarnations.ToArray());
     }
 
@@ -471,10 +484,66 @@ public sealed class RollbackDetectorTests
         ShakeHands(witness, paused);
 
         Assert.True(paused.Peers.IsInDoubt);
-        Assert.False(paused.Peers.TryEndDoubt(paused.Core, out _));
+        paused.Reachable.Remove(3);
+        Assert.False(paused.Resumes(out _));
         ShakeHands(paused, third);
-        Assert.True(paused.Peers.WasReplaced);
-        Assert.False(paused.Peers.TryEndDoubt(paused.Core, out _));
+        Assert.True(paused.Resumes(out _));
+    }
+
+    [Fact]
+    public void A_copy_resumes_only_when_its_fence_is_on_the_disks_of_the_others()
+    {
+        var copy = Member(1, evidence: Doubtful(1));
+        Node[] others = [Member(2), Member(3)];
+        Array.ForEach(others, other => ShakeHands(copy, other));
+        foreach (var other in others)
+        {
+            Assert.False(copy.Peers.TryEndDoubt(copy.Core, out _));
+            ShakeHands(copy, other);
+            Assert.Contains(other.Core.Id, copy.Peers.Missing(copy.Core));
+            other.Peers.Saved(other.Peers.Record(other.Core));
+            ShakeHands(copy, other);
+        }
+
+        Assert.True(copy.Peers.TryEndDoubt(copy.Core, out _));
+    }
+
+    /// <summary>Otherwise the leader would commit with the original and this member, while the copy forms a majority with the other two.</summary>
+    [Fact]
+    public void A_member_passes_a_fence_on_before_it_acknowledges_to_a_leader_that_the_copy_cannot_reach()
+    {
+        var five = new ConfState([1, 2, 3, 4, 5]);
+        var original = Member(1, conf: five);
+        var leader = Member(2, conf: five);
+        var witness = Member(3, conf: five);
+        ShakeHands(original, leader);
+        ShakeHands(witness, leader);
+        var copy = Member(1, evidence: Incarnations(100, 900) with { Doubt = "it was copied" }, conf: five);
+        Array.ForEach([witness, Member(4, conf: five), Member(5, conf: five)], other => ShakeHands(copy, other));
+        Assert.True(copy.Resumes(out _));
+        var ofWitness = new RaftMessage.AppendAccepted(20) { From = 3, To = 2, Term = 3, Incarnation = 300 };
+        Assert.False(witness.Peers.MaySend(ofWitness));
+
+        ShakeHands(witness, leader);
+
+        Assert.True(witness.Peers.MaySend(ofWitness));
+        Assert.False(leader.Peers.Admits(ofWitness with { From = 1, Incarnation = 100 }));
+        ShakeHands(leader, original);
+        Assert.True(original.Peers.IsInDoubt);
+    }
+
+    [Fact]
+    public void Members_of_release_0_4_0_end_a_doubt_without_a_fence()
+    {
+        var copy = Member(1, evidence: Doubtful(1));
+        foreach (var other in (Node[])[Member(2), Member(3)])
+        {
+            var answer = (RaftMessage.Handshake)other.Take(Assert.Single(copy.Due(other.Core.Id)))!;
+            copy.Take(answer with { Number = 0, AnswersNumber = 0 });
+        }
+
+        Assert.True(copy.Peers.TryEndDoubt(copy.Core, out _));
+        Assert.True(copy.Peers.MaySendTo(2));
     }
 
     [Fact]
@@ -484,10 +553,10 @@ public sealed class RollbackDetectorTests
         var old = Member(3, last: 12, commit: 12, evidence: Doubtful(3));
         ShakeHands(old, Member(1, conf: five));
         ShakeHands(old, Member(2, conf: five));
-        Assert.False(old.Peers.TryEndDoubt(old.Core, out _));  // it may have acknowledged entries that otherwise only 4 and 5 have
+        Assert.False(old.Resumes(out _));                      // it may have acknowledged entries that otherwise only 4 and 5 have
         Assert.Equal([4UL, 5UL], old.Peers.Missing(old.Core));
         ShakeHands(old, Member(4, last: 25, commit: 20, conf: five));
-        Assert.True(old.Peers.TryEndDoubt(old.Core, out _));
+        Assert.True(old.Resumes(out _));
         Assert.False(Votes(old.Core, term: 9, lastIndex: 20));
     }
 
@@ -495,7 +564,7 @@ public sealed class RollbackDetectorTests
     public void A_lone_member_has_nobody_to_ask()
     {
         var alone = Member(1, evidence: Doubtful(1), conf: new ConfState([1]));
-        Assert.True(alone.Peers.TryEndDoubt(alone.Core, out var isLossy));
+        Assert.True(alone.Resumes(out var isLossy));
         Assert.False(isLossy || alone.Core.IsCatchingUpForVote);
     }
 
@@ -508,123 +577,10 @@ public sealed class RollbackDetectorTests
         for (var tick = 0; tick < 100 * Grace; tick++)
         {
             a.Peers.Tick();
-            Assert.False(a.Peers.TryEndDoubt(a.Core, out _));
+            Assert.False(a.Resumes(out _));
         }
 
         ShakeHands(a, InitialNode(3, needsAll: true));
-        Assert.True(a.Peers.TryEndDoubt(a.Core, out _));
-    }
-
-    private static Node InitialNode(ulong id, bool needsAll = false) =>
-        new(id, IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = IncarnationRecord.FirstStart }, needsAll);
-
-    private static IncarnationRecord Incarnations(params ulong[] incarnations) =>
-        IncarnationRecord.First(new Incarnation(1)) with { Incarnations = [.. incarnations] };
-
-    private static IncarnationRecord Doubtful(ulong id) => IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = "it was copied" };
-
-    /// <summary>Delivers handshakes until none is left.</summary>
-    /// <returns>How many there were.</returns>
-    private static int ShakeHands(Node a, Node b)
-    {
-        var line = new Queue<RaftMessage>(a.Due(b.Core.Id));
-        var count = 0;
-        while (line.TryDequeue(out var next))
-        {
-            count++;
-            if ((next.To == a.Core.Id ? a : b).Take(next) is { } answer)
-            {
-                line.Enqueue(answer);
-            }
-        }
-
-        return count;
-    }
-
-    /// <summary>Makes a member leader by another's vote, with its first entry acknowledged.</summary>
-    private static void Lead(Node leader, Node follower)
-    {
-        leader.Core.Campaign();
-        for (var round = 0; round < 10; round++)
-        {
-            foreach (var (from, to) in ((Node, Node)[])[(leader, follower), (follower, leader)])
-            {
-                if (from.Core.HasReady)
-                {
-                    var ready = from.Core.TakeReady();
-                    from.Core.Advance(ready);
-                    foreach (var message in ready.Early.Concat(ready.Late).Where(message => message.To == to.Core.Id))
-                    {
-                        to.Core.Step(message);
-                    }
-                }
-            }
-        }
-
-        Assert.Equal(Role.Leader, leader.Core.Role);
-    }
-
-    private static void Wait(Node node, int ticks)
-    {
-        for (var tick = 0; tick < ticks; tick++)
-        {
-            node.Peers.Tick();
-        }
-    }
-
-    private static bool Votes(RaftCore core, ulong term, ulong lastIndex, ulong lastTerm = 3)
-    {
-        core.Step(new RaftMessage.VoteRequest(false, lastIndex, lastTerm, true, 0, 0) { From = 2 == core.Id ? 3UL : 2UL, To = core.Id, Term = term });
-        var ready = core.TakeReady();
-        core.Advance(ready);
-        return ready.Late.OfType<RaftMessage.VoteReply>().Single().Granted;
-    }
-
-    private sealed class Node
-    {
-        public Node(ulong id, ulong last, ulong commit, ulong election, ulong term, IncarnationRecord evidence, ConfState conf)
-        {
-            Core = new RaftCore(new RaftConfig { Id = id, Incarnation = evidence.Current.Value }, new Prng(id));
-            var meta = new SnapshotMeta(10, 2, conf) { Terms = new TermHistory([new(2, 1, 2)]) };
-            var entries = Enumerable.Range(11, (int)last - 10)
-                .Select(index =>
-                    new Entry(3, (ulong)index, index == 11 ? EntryType.TermStart : EntryType.Normal, index == 11 ? TermHistory.ToData(election) : default));
-            Core.Restore(meta, new HardState(term, 0, commit), new LogSlice([.. entries]));
-            Core.Start();
-            Core.ResumeCatchingUp(evidence.LeastLogForVote);
-            Peers = new RollbackDetector(id, evidence, Grace);
-            Settle();
-        }
-
-        public Node(ulong id, IncarnationRecord evidence, bool needsAllInitialMembers = false)
-        {
-            Core = new RaftCore(new RaftConfig { Id = id, Incarnation = evidence.Current.Value }, new Prng(id));
-            Core.Bootstrap([.. _three.Voters.Select(static voter => (voter, default(ReadOnlyMemory<byte>)))]);
-            Core.Start();
-            Peers = new RollbackDetector(id, evidence, Grace) { NeedsAllInitialMembers = needsAllInitialMembers };
-            Settle();
-        }
-
-        public RaftCore Core { get; }
-
-        public RollbackDetector Peers { get; }
-
-        private void Settle()
-        {
-            while (Core.HasReady)
-            {
-                var ready = Core.TakeReady();
-                Core.Advance(ready);
-                Core.Applied(Core.Log.Committed);
-            }
-        }
-
-        public IReadOnlyList<RaftMessage> Due(ulong other) => Peers.Due(Core, [other]);
-
-        public RaftMessage? Take(RaftMessage message)
-        {
-            Peers.Handle(Core, (RaftMessage.Handshake)message, out var answer);
-            return answer;
-        }
+        Assert.True(a.Resumes(out _));
     }
 }
