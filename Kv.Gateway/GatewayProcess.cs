@@ -101,28 +101,31 @@ internal static class GatewayProcess
         using var memoryWatch = OutOfMemoryWatch.OfProcess(outOfMemory, stack => log.RanOutOfMemory(outOfMemory, stack));
         AppDomain.CurrentDomain.UnhandledException += (_, unhandled) => EndWithFailure(log, (Exception)unhandled.ExceptionObject);
         using var traces = options.Tracing is { } tracing ? TraceExporter.Start(tracing) : null;
+        var setup = new MemberSetup(options, new NodeHandle(), new NodeMetrics(new MetricsRegistry()), logs, log);
+        Exit exit;
         try
         {
-            var exit = await RunMemberAsync(options, logs, log, signals, memoryWatch, started).ConfigureAwait(false);
-            exit.LogReason?.Invoke();                          // after the shutdown, so that the reason is the last line of the log
-            return exit.Code;
+            exit = await RunMemberAsync(setup, signals, memoryWatch, started).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure
             is IOException or InvalidDataException or FormatException or UnauthorizedAccessException or InvalidOperationException or SocketException)
         {
-            log.StartFailed(StartFailure.Describe(failure, options));
-            return 1;
+            exit = Exit.Failure(StartFailure.Describe(failure, options), log.StartFailed);
         }
         catch (Exception unexpected)
         {
-            log.NodeFailed(unexpected);                        // the stack trace is a field of the line
-            return 1;
+            exit = Exit.Failure(unexpected.Message, _ => log.NodeFailed(unexpected));      // the stack trace is a field of the line
         }
-        finally
+
+        exit.LogReason?.Invoke();                              // after the shutdown, so that the reason is the last line of the log
+        sink.Flush();
+        KvLoggerActor.Forget(KvNode.SystemName);
+        if (exit.Reason is { } reason)
         {
-            sink.Flush();
-            KvLoggerActor.Forget(KvNode.SystemName);
+            await ExitReport.SendAsync(options, setup.Node.Current, reason).ConfigureAwait(false);
         }
+
+        return exit.Code;
     }
 
     /// <summary>Ends the process with a line of the log. The runtime would print plain text and abort.</summary>
@@ -133,11 +136,9 @@ internal static class GatewayProcess
     }
 
     /// <summary>Runs the member from its start to its stop.</summary>
-    private static async Task<Exit> RunMemberAsync(
-        KvServerOptions options, KvLoggerProvider logs, ILogger log, StopSignals signals, OutOfMemoryWatch memoryWatch, long started)
+    private static async Task<Exit> RunMemberAsync(MemberSetup setup, StopSignals signals, OutOfMemoryWatch memoryWatch, long started)
     {
-        var clock = TimeProvider.System;
-        var setup = new MemberSetup(options, new NodeHandle(), new NodeMetrics(new MetricsRegistry()), logs, log);
+        var (options, log, clock) = (setup.Options, setup.Log, TimeProvider.System);
         await using var member = new MemberHost(setup);
         await member.StartAsync(services => StartNodeAsync(setup, member.Built, services)).ConfigureAwait(false);
         memoryWatch.ExtensionAssemblies = member.Node.ExtensionAssemblies;
@@ -145,8 +146,8 @@ internal static class GatewayProcess
         {
             return signals.Received.IsCompleted ? Exit.Success
                 : member.Node.Ended.IsCompleted && await member.Node.Ended.ConfigureAwait(false) is { IsRepairedByRestart: true } repair
-                    ? Exit.Failure(() => log.RestartRepairs(repair.Reason))
-                    : Exit.Failure(() => log.StartFailed(failure));
+                    ? Exit.Failure(repair.Reason, log.RestartRepairs)
+                    : Exit.Failure(failure, log.StartFailed);
         }
 
         using var program = new ProgramFiles(ProgramFiles.Own, log.ProgramExchanged, clock);
@@ -204,7 +205,7 @@ internal static class GatewayProcess
         {
             if (await member.Published.ConfigureAwait(false) is { } refused && !node.Ended.IsCompleted)
             {
-                return Exit.Failure(() => log.StartFailed(refused));
+                return Exit.Failure(refused, log.StartFailed);
             }
 
             first = await Task.WhenAny(node.Ended, signals.Received, program.Overwritten).ConfigureAwait(false);
@@ -216,7 +217,7 @@ internal static class GatewayProcess
             log.ProgramOverwritten(file);                      // also now, because the process may crash before its last line
             _ = Task.Delay(_damagedStopTimeout, TimeProvider.System).ContinueWith(static _ => ThisProcess.EndWith(1), TaskScheduler.Default);
             await node.TransferLeadershipOnShutdownAsync().ConfigureAwait(false);
-            return Exit.Failure(() => log.ProgramOverwritten(file));
+            return new Exit(1, () => log.ProgramOverwritten(file));
         }
 
         if (first == signals.Received)
@@ -228,7 +229,7 @@ internal static class GatewayProcess
         var end = await node.Ended.ConfigureAwait(false);
         if (end.IsRepairedByRestart)
         {
-            return Exit.Failure(() => log.RestartRepairs(end.Reason));
+            return Exit.Failure(end.Reason, log.RestartRepairs);
         }
 
         if (end.IsRemoved)
@@ -237,7 +238,7 @@ internal static class GatewayProcess
             return Exit.Success;
         }
 
-        return Exit.Failure(() => log.NodeEnded(end.Reason));
+        return Exit.Failure(end.Reason, log.NodeEnded);
     }
 
     /// <summary>An exit code, and an action that logs the reason for a failure.</summary>
@@ -245,6 +246,9 @@ internal static class GatewayProcess
     {
         public static Exit Success => new(0, null);
 
-        public static Exit Failure(Action logReason) => new(1, logReason);
+        /// <summary>The reason for the other members; null to tell them nothing.</summary>
+        public string? Reason { get; private init; }
+
+        public static Exit Failure(string reason, Action<string> log) => new(1, () => log(reason)) { Reason = reason };
     }
 }

@@ -144,7 +144,14 @@ internal sealed class HealthMeter
     {
         var called = _context.Options.AdvertiseClientUrls.Where(static url => url is { IsTls: true, IsUnix: false, Host: not ("0.0.0.0" or "::") });
         var ofClients = _context.ClientTls?.Certificates.Check("client", called.Where(_network.LeadsHere).Select(static url => url.Host));
-        return [.. ofClients ?? [], .. _network.Network?.Certificates?.Check("peer", hosts: []) ?? []];
+        var node = _context.Node();
+        var peerUrls = KvUrl.ParseValid(node.PublishedState.Current.Members.Find(node.Status.Self)?.PeerUrls ?? []);
+        var servesTls = _context.Options.ListenPeerUrls.Any(static url => url.IsTls);
+        var peerHosts = peerUrls.Where(url => servesTls && url is { IsTls: true, IsUnix: false }).Select(static url => url.Host);
+
+        // One working URL is enough for the other members.
+        var ofPeers = _network.Network?.Certificates?.Check("peer", peerUrls.Count == 1 ? peerHosts : []);
+        return [.. ofClients ?? [], .. ofPeers ?? []];
     }
 
     private CertificateFigures FiguresOf(CertificateState state)

@@ -70,14 +70,26 @@ internal sealed class NetworkChecks
         health.ConnectedPeers.Add(_context.Node().Peers.Members.Where(IsConnected).Select(static peer => peer.Value));
         foreach (var (id, peer) in _peers.OrderBy(static pair => pair.Key.Value))
         {
-            if (!IsConnected(id))
+            var urls = Members.Find(id)?.PeerUrls ?? [];
+            if (_context.Node().Peers.ConnectedSince(id) is not { } since)
             {
                 var error = peer.Call.Last ?? (peer.Call.Overdue is null ? "" : "it did not answer yet");
-                health.BrokenLinks.Add(new LinkFigures { Peer = id.Value, Error = error, IsClientPortOpen = peer.ClientPort.Last });
+                var exit = Network?.Exits.Find(urls);
+                health.BrokenLinks.Add(new LinkFigures
+                {
+                    Peer = id.Value,
+                    Error = error,
+                    IsClientPortOpen = peer.ClientPort.Last,
+                    ExitReason = exit?.Reason ?? "",
+                    ExitSecondsAgo = exit?.Age.TotalSeconds ?? 0,
+                });
+                continue;
             }
-            else if (peer.Call.Last is { } error)
+
+            Network?.Exits.Forget(urls, MonotonicTime.Now(_context.Clock).Since(since));
+            if (peer.Call.Last is { } failure)
             {
-                health.BrokenLinks.Add(new LinkFigures { Peer = id.Value, Error = error });
+                health.BrokenLinks.Add(new LinkFigures { Peer = id.Value, Error = failure });
             }
         }
     }

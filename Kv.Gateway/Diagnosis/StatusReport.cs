@@ -27,7 +27,7 @@ internal sealed record StatusReport(
         var limits = facts.FullestLimits.Select(static pair => new LimitRow(pair.Limit.Name, pair.Member.Name, pair.Limit.Used, pair.Limit.Size));
         return new StatusReport(cluster, facts.Find(self.Value)?.Name ?? $"{self}", facts.Revision, isComplete, [.. members], [.. limits], findings)
         {
-            BrokenLinks = [.. facts.Links.Select(link => isComplete ? link : link with { Error = null })],
+            BrokenLinks = [.. facts.Links.Select(link => isComplete ? link : link with { Error = null, Exit = null })],
         };
     }
 

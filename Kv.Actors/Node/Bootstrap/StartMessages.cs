@@ -21,7 +21,7 @@ internal static class StartMessages
     {
         var root = DataDirectory.RootOf(settings.DataDir);
         return $"{PermanentlyRemoved}; the data-dir used by this member must be removed: {root}. Set it aside, as it may hold writes that the others lack: "
-            + $"{RecoveryAdvice.SetAside(root, settings.WalDir, "removed")}. To add the member again: {Join(settings)}. "
+            + $"{RecoveryAdvice.SetAside(root, settings.WalDir, "removed")}. To add the member again, unless that is done: {Join(settings)}. "
             + "If the other members are lost and this is the last copy, run kvactors recover here";
     }
 

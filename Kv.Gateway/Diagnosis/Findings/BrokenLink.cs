@@ -32,6 +32,9 @@ internal sealed record BrokenLink(string From, string To, string Url, LinkCause 
     /// <summary>The last error, which only root sees.</summary>
     public string? Error { get; init; }
 
+    /// <summary>When and why the called member has exited with an error, in its own words. Only root sees it.</summary>
+    public string? Exit { get; init; }
+
     /// <summary>Whether the two still exchange messages, over an older or a reversed connection.</summary>
     public bool Connected { get; init; }
 
@@ -54,6 +57,11 @@ internal sealed record BrokenLink(string From, string To, string Url, LinkCause 
         }
 
         link = link with { Connected = from.Health.ConnectedPeers.Contains(to.Id.Value), ClientPortOpen = figures.IsClientPortOpen };
+        if (figures.ExitReason.Length > 0)
+        {
+            link = link with { Exit = $"{Words.Time(figures.ExitSecondsAgo)} ago: {figures.ExitReason.TrimEnd('.')}" };
+        }
+
         return Explain(link, figures, rejecter: to.HasAnswered ? to : from);
     }
 

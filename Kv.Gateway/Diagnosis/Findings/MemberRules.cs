@@ -23,7 +23,7 @@ internal static class MemberRules
         foreach (var member in cluster.Members.Where(member => !TakesPart(member, cluster.HasLeader, links)))
         {
             var calls = links.Where(link => link.To == member.Name).ToList();
-            yield return IsRunning(member, links) ? CutOff(member, links) : Missing(member, calls, cluster.HasLeader);
+            yield return IsRunning(member, links) ? CutOff(member, links, cluster.HasLeader) : Missing(member, calls, cluster.HasLeader);
         }
 
         if (cluster.HasLeader && voters.Count > 1 && present <= MajorityOf(voters))
@@ -84,10 +84,12 @@ internal static class MemberRules
             : "An election takes a few seconds. If this persists, check the network and the disks of the members.";
     }
 
-    private static Finding CutOff(MemberFacts member, IReadOnlyList<BrokenLink> links)
+    private static Finding CutOff(MemberFacts member, IReadOnlyList<BrokenLink> links, bool hasLeader)
     {
         var cause = links.Where(link => link.To == member.Name || link.From == member.Name).Select(static link => link.Cause).DefaultIfEmpty().Max();
-        var summary = $"{member.Name} is running, but is cut off, so its clients wait: {LinkTexts.NameOf(cause)}.";
+        var mayServe = !hasLeader && !member.HasAnswered && !member.IsHeardByOthers;   // on the other side of a partition
+        var state = mayServe ? "cannot be reached from here" : "is cut off, so its clients wait";
+        var summary = $"{member.Name} is running, but {state}: {LinkTexts.NameOf(cause)}.";
         return new Finding("member-cut-off", Severity.Failure, summary, LinkTexts.RemedyOf(cause)) { Member = member.Name };
     }
 
@@ -113,6 +115,16 @@ internal static class MemberRules
                 "member-down", null, $"{member.Name} is connected, but does not answer.",
                 "Check whether the process is paused, its machine's disk and CPU, and the network to it."),
         };
+        if (member.IsDisconnected && links.Find(static link => link.Exit is not null) is { Exit: var exit })
+        {
+            return finding with
+            {
+                Summary = $"{member.Name} has exited with an error.",
+                Detail = $"Its last message, {exit}. {LinkTexts.Describe(links)}",
+                Advice = "Correct what its last message names, and start it again. Keep its data until the cluster is healthy.",
+            };
+        }
+
         return finding with { Detail = LinkTexts.Describe(links), Severity = cause == LinkCause.OtherCluster ? Severity.Failure : finding.Severity };
     }
 

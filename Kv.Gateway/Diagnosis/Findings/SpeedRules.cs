@@ -3,7 +3,7 @@ namespace Kv.Gateway.Diagnosis.Findings;
 /// <summary>Finds slow disks, links and members.</summary>
 internal static class SpeedRules
 {
-    private const double StallMs = 1000, SlowMedianMs = 100, SlowP99Ms = 500, LongDelayMs = 500;
+    private const double StallMs = 1000, HangMs = 10_000, SlowMedianMs = 100, SlowP99Ms = 500, LongDelayMs = 500;
     private const int FarBehindEntries = 5000;
     private const int OftenLateSeconds = 6, TimesAsOften = 5;
 
@@ -28,9 +28,11 @@ internal static class SpeedRules
         };
         var seconds = milliseconds / 1000;
         var stall = member.Figures?.StalledMs > StallMs ? "Writes through this member may time out. Check the device and the kernel's log. " : "";
-        return text is null ? null : member.Warn(
+        var finding = member.Warn(
             "disk-slow", seconds, $"The disk of {member.Name} {text} {Words.Time(seconds)}.",
             $"{stall}Move the member's data to a faster disk, or stop the other programs that use this one. The figure follows the writes of the last minute.");
+        var severity = member.Figures?.StalledMs > HangMs ? Severity.Failure : Severity.Warning;
+        return text is null ? null : finding with { Severity = severity };
     }
 
     private static Finding? SlowLink(ClusterFacts cluster, MemberFacts member)

@@ -23,7 +23,12 @@ internal sealed partial class PeerNetwork
     /// <param name="cancel">Cancels the request, which has no timeout.</param>
     /// <exception cref="PeerTlsException">A server listens there, but TLS fails.</exception>
     /// <exception cref="IOException">There is no response for another reason; the message gives it.</exception>
-    public async Task<PeerPage> GetPageAsync(string url, string path, CancellationToken cancel)
+    public Task<PeerPage> GetPageAsync(string url, string path, CancellationToken cancel) => RequestAsync(url, path, text: null, cancel);
+
+    /// <summary>Sends a text to a page, in the way of <see cref="GetPageAsync"/>.</summary>
+    public Task PostAsync(string url, string path, string text, CancellationToken cancel) => RequestAsync(url, path, text, cancel);
+
+    private async Task<PeerPage> RequestAsync(string url, string path, string? text, CancellationToken cancel)
     {
         if (KvUrl.TryParse(url, out var target) is not null || !target.IsConnectable)
         {
@@ -31,6 +36,12 @@ internal sealed partial class PeerNetwork
         }
 
         using var request = CreateRequest(target, path);
+        if (text is not null)
+        {
+            request.Method = HttpMethod.Post;
+            request.Content = new StringContent(text);
+        }
+
         try
         {
             using var response = await _client.SendAsync(request, cancel).ConfigureAwait(false);

@@ -62,7 +62,9 @@ internal sealed partial class PeerNetwork : IPeerNetwork
     {
         (_settings, _sockets, _clock) = (settings, sockets, clock);
         _urls = [.. settings.ListenPeerUrls.Select(Parse)];
-        (_pages, _rejected) = (pages, new RejectedConnections(log.PeerRejected, clock));
+        Exits = new ExitNotices(clock);
+        _pages = context => context.Request.Path.Value == ExitNotices.Path ? Exits.ReceiveAsync(context) : pages(context);
+        _rejected = new RejectedConnections(log.PeerRejected, clock);
         _mismatches = mismatches ?? new ChecksumMismatches(log, counter: null, clock);
         _from = settings.ConnectsFromAdvertised
             ? settings.AdvertisePeerUrls.Select(static url => Parse(url).Address)
@@ -97,6 +99,8 @@ internal sealed partial class PeerNetwork : IPeerNetwork
         network._certificates?.PublishEnds(metrics, "peer");
         return network;
     }
+
+    public ExitNotices Exits { get; }
 
     /// <summary>Null until a URL has needed them.</summary>
     public TlsCertificates? Certificates => _certificates;

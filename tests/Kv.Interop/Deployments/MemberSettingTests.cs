@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Kv.Interop.ClusterStatus;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -75,6 +77,61 @@ public sealed class MemberSettingTests
 
             await shell.DoAsync($"mv {aside}/* {member.DataDir}/member/{folder}");
             await shell.GoneAsync("files-missing");
+        }
+    }
+
+    [InteropFact("etcdctl", "setpriv")]
+    public async Task A_data_directory_that_the_member_may_no_longer_read_is_not_called_lost()
+    {
+        string[] withoutOverride = Environment.IsPrivilegedProcess ? ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] : [];
+        await using var member = await KvServer.StartUnderAsync(withoutOverride);
+        var shell = new OperatorShell(member);
+
+        await shell.DoAsync($"chmod 000 {member.DataDir}");
+        Assert.Contains("chown", await shell.FindingAsync("files-missing", "is denied permission"), StringComparison.Ordinal);
+
+        await shell.DoAsync($"chmod 700 {member.DataDir}");
+        await shell.GoneAsync("files-missing");
+    }
+
+    [InteropFact("etcdctl", "prlimit")]
+    public async Task A_member_that_turns_clients_away_for_lack_of_file_handles_is_a_failure()
+    {
+        await using var cluster = new ProcessCluster(3);
+        cluster[2].Launcher = ["prlimit", "--nofile=400"];
+        await cluster.LaunchAsync();
+        List<TcpClient> clients = [];
+        try
+        {
+            await Eventually.ReturnsAsync(ConnectAndAskAsync, static text => text.Contains("FAILURE files-limit", StringComparison.Ordinal));
+        }
+        finally
+        {
+            clients.ForEach(static client => client.Dispose());
+        }
+
+        // The member closes connections that stay silent, so each attempt opens new ones.
+        async Task<string> ConnectAndAskAsync()
+        {
+            clients.RemoveAll(static client => IsClosed(client));
+            while (clients.Count < 450)
+            {
+                clients.Add(new TcpClient());
+                await clients[^1].ConnectAsync(IPAddress.Loopback, cluster[2].Port);
+            }
+
+            return await new OperatorShell(cluster[0]).DoAsync("kvactors status || true");
+        }
+
+        static bool IsClosed(TcpClient client)
+        {
+            var isClosed = client.Client.Poll(TimeSpan.Zero, SelectMode.SelectRead);
+            if (isClosed)
+            {
+                client.Dispose();
+            }
+
+            return isClosed;
         }
     }
 

@@ -112,6 +112,42 @@ public sealed class PeerCertificateTests : IDisposable
         await cluster.AssertReplicatesAsync(from: 2, to: 1);
     }
 
+    [InteropFact("network-namespaces", "etcdctl")]
+    public async Task A_member_names_its_own_certificate_if_that_is_for_another_address()
+    {
+        await using var cluster = await StartAsync();
+
+        await cluster.StartAsync(3, FlagsOf(FilesOf(1)));
+
+        var shell = cluster.ShellFor(3);
+        await shell.FindingAsync("peer-certificate", "certificate is valid for 192.0.2.1, not 192.0.2.3");
+        await shell.FindingAsync("no-leader");
+        Assert.DoesNotContain("m1 is running, but is cut off", await shell.DoAsync("kvactors status || true"), StringComparison.Ordinal);
+    }
+
+    [InteropFact("network-namespaces", "etcdctl")]
+    public async Task Cipher_suites_that_do_not_suit_the_key_are_named()
+    {
+        await using var cluster = await StartAsync();
+
+        await cluster.StartAsync(3, [.. FlagsOf(FilesOf(3)), "--tls-max-version=TLS1.2", "--cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"]);
+
+        Assert.Contains("--cipher-suites", await cluster.ShellFor(1).FindingAsync("peer-lost", "the TLS handshake fails"), StringComparison.Ordinal);
+    }
+
+    [InteropFact("network-namespaces", "etcdctl")]
+    public async Task A_member_gives_the_reason_for_its_exit_over_TLS()
+    {
+        await using var cluster = await StartAsync();
+        await cluster[3].TerminateAsync();
+        await File.WriteAllTextAsync(Path.Combine(cluster[3].DataDir, "member", "kvactors-member"), "damaged");
+
+        cluster[3].EnsureStarted();
+
+        Assert.Equal(1, await cluster[3].EndAsync());
+        await cluster.ShellFor(1).FindingAsync("member-down", "kvactors-member");
+    }
+
     private (string Cert, string Key) FilesOf(int host) => ($"{_authority.Folder}/m{host}.pem", $"{_authority.Folder}/m{host}-key.pem");
 
     private string[] FlagsOf((string Cert, string Key) files) =>

@@ -1,4 +1,8 @@
+using System.Net;
+using Kv.Interop.ClusterStatus;
+using Kv.Load.Latency;
 using Kv.Testing;
+using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop.Deployments;
@@ -24,6 +28,19 @@ public sealed class SickNetworkTests
         Assert.Contains("MTU", await shell.FindingAsync("peer-lost", $"m1 to m3 at {cluster.PeerUrlOf(3)}: small packets pass"), StringComparison.Ordinal);
         await cluster.Network.RunAsync(3, "ip link set eth0 mtu 1300");
         await shell.GoneAsync("peer-lost");
+    }
+
+    [InteropFact("etcdctl")]
+    public async Task Round_trips_that_are_too_long_for_the_election_timeout_are_named()
+    {
+        static IPEndPoint At(int port) => new(IPAddress.Loopback, port);
+        await using var cluster = new ProcessCluster(3, configure: static member => member.PeerProxyPort = FreePorts.Next());
+        using var proxy = new DelayProxy(cluster.Select(static member => (At(member.PeerProxyPort!.Value), At(member.PeerPort))));
+        proxy.Delay = TimeSpan.FromMilliseconds(75);
+
+        await cluster.LaunchAsync();
+
+        await new OperatorShell(cluster[0]).FindingAsync("link-slow", "--election-timeout");
     }
 
     [InteropFact("network-namespaces", "etcdctl")]

@@ -1,0 +1,52 @@
+using Kv.Actors.Node;
+using Kv.Actors.Settings;
+using Kv.Gateway.Config;
+using Kv.Gateway.Http;
+using Kv.Gateway.Kestrel;
+using Kv.Gateway.Peers;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Kv.Gateway.Hosting;
+
+/// <summary>Tells the other members why this one exits with an error. It logs nothing, so that the reason stays the last line of the log.</summary>
+internal static class ExitReport
+{
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
+
+    /// <param name="node">Null if it has not started; the initial members are told then.</param>
+    public static async Task SendAsync(KvServerOptions options, KvNode? node, string reason)
+    {
+        List<string> own = [.. options.AdvertisePeerUrls.Select(static url => $"{url}")];
+        var members = node?.PublishedState.Current.Members;
+        own.AddRange(members?.Find(node!.Status.Self)?.PeerUrls ?? []);
+        var initial = options.InitialCluster.Where(member => member.Name != options.Name).SelectMany(static member => member.PeerUrls);
+        var known = members?.All.SelectMany(static member => member.PeerUrls) ?? [];
+        var others = known.Concat(initial.Select(static url => $"{url}")).Except(own).ToList();
+        if (others.Count == 0 || (node?.Settings ?? TryReadSettings(options)) is not { } settings)
+        {
+            return;
+        }
+
+        var caller = settings with { ListenPeerUrls = [] };
+        await using var network = new PeerNetwork(caller, new ListenSockets(false, false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System);
+        using var deadline = new CancellationTokenSource(_timeout);
+        var notice = ExitNotices.Format(own.Distinct(), reason);
+
+        // The calls run apart from this thread, because reading the certificates may hang. A member that cannot be told points to this one's log.
+        var calls = others.Select(url => Task.Run(() => network.PostAsync(url, ExitNotices.Path, notice, deadline.Token)));
+        await Task.WhenAll(calls).WaitAsync(deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Returns null if the settings are the reason for the exit.</summary>
+    private static KvSettings? TryReadSettings(KvServerOptions options)
+    {
+        try
+        {
+            return KvSettings.Read(NodeBootstrapper.Merge([options.HoconOverlay, options.HoconText]));
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+}
