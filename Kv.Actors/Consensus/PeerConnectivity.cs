@@ -66,6 +66,9 @@ public sealed class PeerConnectivity
     /// <summary>The number of times that a member fell silent without closing its connections.</summary>
     internal int SilencesOf(NodeId member) => Find(_peers, member)?.Silences ?? 0;
 
+    /// <summary>The number of times that a member's connections have ended.</summary>
+    internal int DisconnectsOf(NodeId member) => Find(_peers, member)?.Disconnects ?? 0;
+
     /// <summary>Round-trip time of a member's last ping; null if none was answered.</summary>
     public TimeSpan? RoundTrip(NodeId member) => Latency(member) is { Count: > 0 } latency ? latency.Last : null;
 
@@ -165,6 +168,7 @@ public sealed class PeerConnectivity
         }
 
         peer.ConnectedSince = MonotonicTime.Never;
+        peer.Disconnects++;
         return true;
     }
 
@@ -188,6 +192,8 @@ public sealed class PeerConnectivity
         public RecentRoundTrips Recent { get; } = new();
 
         public int Silences { get; set; }
+
+        public int Disconnects { get; set; }
 
         private long _connectedSince = long.MaxValue;
         private long _lastHeard = long.MaxValue;

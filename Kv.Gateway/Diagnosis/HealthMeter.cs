@@ -70,6 +70,7 @@ internal sealed class HealthMeter
         var settings = node.Settings;
         var metrics = _context.Metrics;
         _network.AddTo(health);
+        RepeatMeter.AddTo(health, _context);
         foreach (var (subject, overdue) in new[] { (LocalRules.Disks, _disks.Overdue), (LocalRules.Certificates, _certificates.Overdue) })
         {
             if (overdue is { } time)
@@ -197,6 +198,7 @@ internal sealed class HealthMeter
         foreach (var peer in node.Peers.Members)
         {
             health.Silences[peer.Value] = (int)_series.IncreaseOf($"silences {peer}", node.Peers.SilencesOf(peer), _silencePeriod);
+            health.Disconnects[peer.Value] = (int)_series.IncreaseOf($"disconnects {peer}", node.Peers.DisconnectsOf(peer), _silencePeriod);
             var isLost = node.Peers.ConnectedSince(peer) is null;
             var roundTrip = isLost ? null : node.Peers.RoundTrip(peer);
             health.RoundTripMs[peer.Value] = _series.LowestOf($"round trip {peer}", roundTrip?.TotalMilliseconds ?? 0, _linkPeriod);

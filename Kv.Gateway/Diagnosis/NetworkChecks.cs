@@ -67,6 +67,7 @@ internal sealed class NetworkChecks
         health.ClientUrlError = _clientUrls.Last ?? "";
         health.PeerRejection = Network?.RecentRejection ?? "";
         health.OtherCluster = Transport?.CallerOfOtherCluster ?? "";
+        health.StrayExit = Network?.Exits.FindStray([.. Members.All.SelectMany(static member => member.PeerUrls)]) ?? "";
         health.ConnectedPeers.Add(_context.Node().Peers.Members.Where(IsConnected).Select(static peer => peer.Value));
         foreach (var (id, peer) in _peers.OrderBy(static pair => pair.Key.Value))
         {
@@ -208,6 +209,10 @@ internal sealed class NetworkChecks
         if (isHere && onPort.Count > 0 && onPort.TrueForAll(listener => listener.IsTls != url.IsTls))
         {
             error = $"the member listens there with {onPort[0].Scheme}";
+        }
+        else if (error is not null && onPort.Count > 0 && !onPort.Exists(listener => listener.Overlaps(url)))
+        {
+            error = $"{error}; --listen-client-urls has only {string.Join(',', onPort)} for that port";
         }
         else if (isHere && options.ListenPeerUrls.Concat(options.ListenMetricsUrls).Any(listener => listener.Port == url.Port))
         {

@@ -75,6 +75,8 @@ internal sealed class ProtocolContext : IDisposable
 
     public FailedLogins FailedLogins { get; }
 
+    public ClientErrors ClientErrors { get; } = new(TimeProvider.System);
+
     /// <summary>Read access to the node's internals. There is a single instance, because it holds the revision times.</summary>
     public MemberInsight Insight => _insight.Value;
 

@@ -27,7 +27,8 @@ internal static class StartFailure
             var wanted = Path.GetFullPath(folder);
             if (failure.Message.Contains(ReadOnly, StringComparison.OrdinalIgnoreCase))
             {
-                return $"{wanted} cannot be written because it is on a read-only file system: mount a volume there, or choose another directory with {flag}";
+                return $"{wanted} cannot be written because it is on a read-only file system: "
+                    + $"remount it for writing, mount a volume there, or choose another directory with {flag}";
             }
 
             if (failure is UnauthorizedAccessException && !OperatingSystem.IsWindows())

@@ -13,6 +13,9 @@ internal sealed class RecentWarnings
 
     private readonly ConcurrentQueue<string> _lines = new();
 
+    /// <summary>The last line of each message.</summary>
+    public RepeatedEvents<string> Repeated { get; } = new(TimeProvider.System);
+
     public IReadOnlyList<string> Lines => [.. _lines.Select(UrlSecrets.Remove)];
 
     public void Add(KvLogLevel level, string time, string caller, string message, ReadOnlySpan<LogField> fields, Exception? exception)
@@ -27,7 +30,9 @@ internal sealed class RecentWarnings
 
         var line = new ArrayBufferWriter<byte>(256);
         JsonLogLine.Write(line, level, time, caller, message, CollectionsMarshal.AsSpan(kept), exception: null);
-        _lines.Enqueue(Encoding.UTF8.GetString(line.WrittenSpan[..Math.Min(line.WrittenCount, MaxLineBytes)]).TrimEnd());
+        var text = Encoding.UTF8.GetString(line.WrittenSpan[..Math.Min(line.WrittenCount, MaxLineBytes)]).TrimEnd();
+        _lines.Enqueue(text);
+        Repeated.Add(message, text);
         if (_lines.Count > MaxLines)
         {
             _lines.TryDequeue(out _);

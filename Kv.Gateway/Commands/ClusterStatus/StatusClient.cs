@@ -15,9 +15,12 @@ internal sealed class StatusClient(EtcdClientOptions connection, bool wantsBundl
 
     private const string Closed = "a member closes new connections if it rejects the client's certificate, or is out of file handles: see its log";
 
+    private const string Refused = "if the member has stopped, ask another with --endpoints, or read the last line of its log; "
+        + "if it runs, check its --listen-client-urls";
+
     /// <summary>Explanations for errors that have a text.</summary>
     private static readonly (string Text, string Hint)[] _hints =
-        [("ended prematurely", Closed), ("reset by peer", Closed), ("Connection refused", "if the member has stopped, the last line of its log says why")];
+        [("ended prematurely", Closed), ("reset by peer", Closed), ("Connection refused", Refused)];
 
     /// <exception cref="RpcException">No endpoint has sent a report.</exception>
     public async Task<StatusReport> AskAsync(IReadOnlyList<Uri> endpoints)

@@ -10,7 +10,7 @@ internal static class FindingRules
     /// <summary>Returns the findings, worst first.</summary>
     public static List<Finding> Find(ClusterFacts cluster)
     {
-        IEnumerable<Finding> found =
+        List<Finding> found =
         [
             .. MemberRules.Find(cluster),
             .. AlarmRules.Find(cluster),
@@ -21,9 +21,17 @@ internal static class FindingRules
             .. LocalRules.Find(cluster),
             .. SettingRules.Find(cluster),
             .. SecurityRules.Find(cluster),
+            .. ClientRules.Find(cluster),
             .. MetricRules.Find(cluster),
             .. cluster.IsTakingOver ? [_takeover] : BackupRules.Find(cluster),
         ];
+
+        // A lost member or link fills the logs with warnings that say less than its finding.
+        if (!found.Exists(static finding => MemberRules.Ids.Contains(finding.Id)))
+        {
+            found.AddRange(ClientRules.FindInLogs(cluster));
+        }
+
         var byId = found.DistinctBy(static finding => finding.Key).GroupBy(static finding => finding.Id).SelectMany(static same => same);
         return [.. byId.OrderByDescending(static finding => finding.Severity)];
     }

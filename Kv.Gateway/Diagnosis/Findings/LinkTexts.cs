@@ -6,7 +6,8 @@ internal static class LinkTexts
     public const string LongerTimeouts =
         "Check the network. If the members are that far apart, set --heartbeat-interval to a round trip and --election-timeout to twelve, on all members.";
 
-    public const string Rejoin = "Other flags do not change the cluster of a data directory. If that process has the wrong volume, mount the right one. "
+    public const string Rejoin = "A data directory keeps the cluster of its first --initial-cluster and --initial-cluster-token. "
+        + "If that process has the wrong volume, mount the right one. "
         + "If it was bootstrapped by mistake, stop it, save its keys with --save-snapshot, and move its directory aside. "
         + "Then add it again with 'etcdctl member remove' and 'member add', and copy back the keys that only it had.";
 

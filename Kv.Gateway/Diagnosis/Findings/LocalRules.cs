@@ -16,7 +16,24 @@ internal static class LocalRules
 
     public static IEnumerable<Finding> Find(ClusterFacts cluster) => cluster.Members
         .SelectMany(member => new[] { MissingFile(member), Hanging(member), Clock(cluster, member), ClientUrl(cluster, member), OtherCluster(member) })
+        .Append(Stray(cluster))
         .OfType<Finding>();
+
+    /// <summary>Only a notice, because it outlasts the last start of that process by minutes.</summary>
+    private static Finding? Stray(ClusterFacts cluster)
+    {
+        if (cluster.Members.Select(static member => member.Health.StrayExit).FirstOrDefault(static exit => exit.Length > 0) is not { } exit)
+        {
+            return null;
+        }
+
+        return new Finding(
+            "not-a-member", Severity.Notice, "A process whose peer URL is not in the list of members has failed to start.",
+            "If it should be a member, follow its message, and compare its URL with 'etcdctl member list'. Otherwise stop its service.")
+        {
+            Detail = $"{exit.TrimEnd('.')}.",
+        };
+    }
 
     private static Finding? MissingFile(MemberFacts member)
     {
@@ -79,7 +96,8 @@ internal static class LocalRules
     private static Finding? ClientUrl(ClusterFacts cluster, MemberFacts member)
     {
         const string Advice = "Clients that discover the members, as 'etcdctl --cluster' does, are sent there. "
-            + "Unless only they can reach that address, correct --advertise-client-urls and restart the member.";
+            + "If the address is right, add it to --listen-client-urls. Otherwise correct --advertise-client-urls. Then restart the member. "
+            + "Ignore this if only the clients can reach that address.";
         var finding = member.Warn("client-url", null, $"An advertised client URL of {member.Name} does not lead to it.", Advice);
         if (member.Health.ClientUrlError is { Length: > 0 } error)
         {
@@ -96,7 +114,8 @@ internal static class LocalRules
 
         if (advertised.TrueForAll(static url => url.IsLocal))
         {
-            return finding with { Severity = Severity.Notice, Detail = $"{advertised[0]} leads each client to its own machine." };
+            var listeners = member.Health.Ports.Any(static port => !port.IsPeer) ? "" : " No other machine can connect to its --listen-client-urls either.";
+            return finding with { Severity = Severity.Notice, Detail = $"{advertised[0]} leads each client to its own machine.{listeners}" };
         }
 
         var foreign = advertised.Where(url => !own.Exists(peer => peer.Host == url.Host));

@@ -13,7 +13,8 @@ internal static class SpeedRules
     public static IEnumerable<Finding> Find(ClusterFacts cluster) => cluster.Members
         .SelectMany(member => new[]
         {
-            SlowDisk(member), SlowLink(cluster, member), Flapping(cluster, member), LateAnswers(cluster, member), Behind(cluster, member),
+            SlowDisk(member), SlowLink(cluster, member), Flapping(cluster, member) ?? Restarting(cluster, member),
+            LateAnswers(cluster, member), Behind(cluster, member),
         })
         .OfType<Finding>();
 
@@ -68,6 +69,26 @@ internal static class SpeedRules
             _ => "Its process was paused too. Check for a CPU limit, swapping, and snapshots or migrations of its virtual machine.",
         };
         return member.Warn("member-flaps", silences.Max(), $"{member.Name} fell silent {silences.Max()} times in the last 5 minutes.", advice);
+    }
+
+    /// <summary>An update or a changed setting takes one or two restarts.</summary>
+    private static Finding? Restarting(ClusterFacts cluster, MemberFacts member)
+    {
+        List<int> LossesOf(MemberFacts lost) =>
+            [.. cluster.Members.Select(one => one.Health.Disconnects.GetValueOrDefault(lost.Id.Value)).Where(static times => times > 2)];
+
+        var losses = LossesOf(member);
+        var hasGivenReason = cluster.Links.Any(link => link.To == member.Name && link.Exit is not null);
+        if (losses.Count == 0 || losses.Count < cluster.Members.Max(one => LossesOf(one).Count) || hasGivenReason)
+        {
+            return null;
+        }
+
+        var (what, advice) = member.Figures?.UptimeMs > 5 * TimeSpan.MillisecondsPerMinute
+            ? ("lost its connections", "Its process kept running, so a proxy, a firewall or NAT resets them. Check their timeouts.")
+            : ("stopped", "Unless you have restarted it, something ends its process: check the liveness probe, the service manager and the OOM killer. "
+                + "The last line of its log before each start tells a signal from an error, and is missing after a kill.");
+        return member.Warn("member-flaps", losses.Max(), $"{member.Name} has {what} {losses.Max()} times in the last 5 minutes.", advice);
     }
 
     /// <summary>If all members are late, the machine or the network is busy, and none is singled out.</summary>

@@ -22,7 +22,7 @@ internal sealed partial class EtcdProtocol
     {
         [KvBinding.ServiceName] = binder => KvBinding.BindService(binder, _kv.Value, RequestComplexity.MaxTxnParts(Node.Settings.MaxTxnOps)),
         [WatchBinding.ServiceName] = binder =>
-            WatchBinding.BindService(binder, new WatchService(Node, Authorizer, _leaderLoss.Value, Watches, _context.Stopping)),
+            WatchBinding.BindService(binder, new WatchService(Node, Authorizer, _leaderLoss.Value, Watches, _context.ClientErrors, _context.Stopping)),
         ["etcdserverpb.Lease"] = binder => Api.Lease.BindService(
             new KnownFieldsBinder(
                 binder, LeaseGrantRequest.Parser, LeaseRevokeRequest.Parser, LeaseKeepAliveRequest.Parser,

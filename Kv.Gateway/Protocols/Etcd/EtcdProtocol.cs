@@ -49,6 +49,7 @@ internal sealed partial class EtcdProtocol : IProtocol
             StringComparer.Ordinal);
         var monitor = new CallMonitor(Calls, options.WarningUnaryRequestDuration, () => Node.Status, clock, context.Log, Samples)
         {
+            Errors = context.ClientErrors,
             UserOf = client => Authorizer.FindUser(client),
             Sheds = (client, isWrite) => GrpcCalls.Sheds(client, isWrite, Node.Gate),
         };

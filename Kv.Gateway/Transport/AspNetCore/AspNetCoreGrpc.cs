@@ -106,7 +106,7 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
         }
         finally
         {
-            method.Observer.Ended(new CallEnd(CodeOf(http), started, times.Requested, trace, client));
+            method.Observer.Ended(new CallEnd(CodeOf(http), started, times.Requested, trace, client) { Text = TextOf(http) });
             await sender.CloseAsync().ConfigureAwait(false);
         }
     }
@@ -151,6 +151,13 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
         return http.RequestAborted.IsCancellationRequested ? StatusCode.Cancelled
             : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var code) ? (StatusCode)code
             : StatusCode.Unknown;
+    }
+
+    private static string? TextOf(HttpContext http)
+    {
+        var trailers = http.Features.Get<IHttpResponseTrailersFeature>()?.Trailers;
+        var text = trailers?.GrpcMessage is [{ } trailer] ? trailer : http.Response.Headers.GrpcMessage.ToString();
+        return text.Length == 0 ? null : Uri.UnescapeDataString(text);
     }
 
     /// <summary>Collects the endpoints that the package maps.</summary>

@@ -14,6 +14,9 @@ internal sealed class ExitNotices(TimeProvider clock)
     /// <summary>A member may give its reason before its connections are seen to end.</summary>
     private static readonly TimeSpan _disconnectTime = TimeSpan.FromSeconds(2);
 
+    /// <summary>Kubernetes waits up to five minutes between two starts.</summary>
+    private static readonly TimeSpan _strayTime = TimeSpan.FromMinutes(6);
+
     private ImmutableArray<Notice> _notices = [];
 
     /// <summary>Returns the body of a notice.</summary>
@@ -47,6 +50,13 @@ internal sealed class ExitNotices(TimeProvider clock)
     /// <summary>Returns a member's last reason and its age; null without one.</summary>
     public (string Reason, TimeSpan Age)? Find(IReadOnlyList<string> peerUrls) =>
         _notices.LastOrDefault(notice => notice.IsOf(peerUrls)) is { } last ? (last.Reason, clock.GetElapsedTime(last.At)) : null;
+
+    /// <summary>Returns the URLs and the reason of a process that has just exited, and has no member's URL; null without one.</summary>
+    public string? FindStray(IReadOnlyList<string> urlsOfMembers)
+    {
+        var stray = _notices.LastOrDefault(notice => !notice.IsOf(urlsOfMembers) && clock.GetElapsedTime(notice.At) < _strayTime);
+        return stray is null ? null : $"{string.Join(',', stray.PeerUrls)}: {stray.Reason}";
+    }
 
     /// <summary>Drops the notice of a member that is connected: it is back, or the notice came from a second process.</summary>
     public void Forget(IReadOnlyList<string> peerUrls, TimeSpan connectedFor)

@@ -36,13 +36,32 @@ public sealed class ExitedMemberTests
     }
 
     [InteropFact("etcdctl")]
-    public async Task A_member_that_was_added_again_with_its_old_data_is_named()
+    public async Task A_member_that_is_killed_again_and_again_is_named()
+    {
+        await using var cluster = await ProcessCluster.StartAsync(3);
+        var shell = new OperatorShell(cluster[0]);
+        for (var time = 0; time < 3; time++)
+        {
+            await shell.GoneAsync("member-down");
+            await cluster[2].KillAsync();
+            await shell.FindingAsync("member-down");
+            await cluster[2].LaunchAsync();
+        }
+
+        Assert.Contains("OOM killer", await shell.FindingAsync("member-flaps", $"{cluster[2].Name} has stopped"), StringComparison.Ordinal);
+    }
+
+    [InteropFact("etcdctl")]
+    public async Task A_removed_member_that_starts_with_its_old_data_is_named_also_after_it_was_added_again()
     {
         await using var cluster = await ProcessCluster.StartAsync(3);
         var shell = new OperatorShell(cluster[0]);
         var removal = $"etcdctl member remove $(etcdctl member list | grep {cluster[2].PeerUrl} | cut -d, -f1)";
         await Eventually.ReturnsAsync(() => shell.RunAsync(removal), static run => run.ExitCode == 0);
         await cluster[2].EndAsync();
+        cluster[2].EnsureStarted();
+        Assert.Equal(1, await cluster[2].EndAsync());
+        await shell.FindingAsync("not-a-member", $"{cluster[2].PeerUrl}: the member has been permanently removed");
         var addition = $"etcdctl member add {cluster[2].Name} --peer-urls={cluster[2].PeerUrl}";
         await Eventually.ReturnsAsync(() => shell.RunAsync(addition), static run => run.ExitCode == 0);
 

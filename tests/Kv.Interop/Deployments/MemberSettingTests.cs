@@ -43,6 +43,9 @@ public sealed class MemberSettingTests
             Assert.Contains($"of m3 does not lead to it.\n    {url}", await shell.FindingAsync("client-url", finding), StringComparison.Ordinal);
         }
 
+        await cluster.StartAsync(3, ["--listen-client-urls=http://127.0.0.1:2379"]);
+        await shell.FindingAsync("client-url", "--listen-client-urls has only http://127.0.0.1:2379");
+
         await cluster.StartAsync(3);
         await shell.GoneAsync("client-url");
     }

@@ -35,6 +35,9 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
     /// <summary>Whether an overloaded member refuses a client's next call. The second argument tells a write from a read.</summary>
     public Func<ICallClient, bool, bool> Sheds { get; init; } = static (_, _) => false;
 
+    /// <summary>Null to keep no errors.</summary>
+    public ClientErrors? Errors { get; init; }
+
     private GrpcMetrics Metrics => metrics;
 
     private ILogger Log => log;
@@ -112,6 +115,11 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
             }
 
             Calls.Handled(end.Code, end.Started);
+            if (end.Code != StatusCode.OK)
+            {
+                monitor.Errors?.Add(path, end);
+            }
+
             if (monitor.Samples is { } samples && samples.IsDue(end.Started))
             {
                 samples.Add(path, end);

@@ -10,7 +10,8 @@ using Kv.Gateway.Grpc;
 namespace Kv.Gateway.Services;
 
 /// <summary>Implements etcdserverpb.Watch: passes requests to a watch stream and its responses to the client, independently of each other.</summary>
-internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, LeaderLossMonitor leader, OpenWatches? watches, CancellationToken stopping)
+internal sealed class WatchService(
+    KvNode node, RequestAuthorizer authorizer, LeaderLossMonitor leader, OpenWatches? watches, ClientErrors errors, CancellationToken stopping)
     : WatchBinding.WatchBase
 {
     private static readonly WriteOptions Buffered = new(WriteFlags.BufferHint);
@@ -101,6 +102,7 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
         }
 
         var signed = await authorizer.SignAsync(WatchSpec.From(request.CreateRequest), context).ConfigureAwait(false);
+        NoteIfAhead(signed.Ok ? signed.Value : null, context);
         if (!signed.Ok)
         {
             var refused = Kv.Actors.Watch.WatchResponse.Refused(ErrorMap.GoText(signed.Error), node.PublishedState.Current.Kv.CurrentRevision);
@@ -126,7 +128,17 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
     private async Task CreateAsync(WatchStream stream, WatchSpec spec, ServerCallContext context)
     {
         var signed = await authorizer.SignAsync(spec, context).ConfigureAwait(false);
+        NoteIfAhead(signed.Ok ? signed.Value : null, context);
         await (signed.Ok ? stream.CreateAsync(signed.Value) : stream.RefuseAsync(ErrorMap.GoText(signed.Error))).ConfigureAwait(false);
+    }
+
+    private void NoteIfAhead(WatchSpec? spec, ServerCallContext context)
+    {
+        var current = node.PublishedState.Current.Kv.CurrentRevision;
+        if (spec?.StartRevision > current + 1)
+        {
+            errors.AddFutureWatch(spec.StartRevision, context.Peer, current);
+        }
     }
 
     /// <summary>Writes a batch of responses with a single flush.</summary>

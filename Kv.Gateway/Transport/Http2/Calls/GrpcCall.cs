@@ -189,7 +189,7 @@ internal abstract partial class GrpcCall : ServerCallContext
             Transport.SendStatus(status, _trailers);
         }
 
-        Finish(status.StatusCode);
+        Finish(status.StatusCode, status.Detail);
     }
 
     /// <summary>Ends the call with the status of an exception.</summary>
@@ -226,11 +226,11 @@ internal abstract partial class GrpcCall : ServerCallContext
         }
     }
 
-    private void Finish(StatusCode code)
+    private void Finish(StatusCode code, string? text = null)
     {
         _timer?.Dispose();
         OnEnded();
-        _method.Observer.Ended(new CallEnd(_isAborted ? StatusCode.Cancelled : code, _started, Requested, _trace, Transport));
+        _method.Observer.Ended(new CallEnd(_isAborted ? StatusCode.Cancelled : code, _started, Requested, _trace, Transport) { Text = text });
         Transport.Release();
     }
 }

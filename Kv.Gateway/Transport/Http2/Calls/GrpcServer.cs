@@ -78,7 +78,7 @@ internal sealed class GrpcServer(IReadOnlyDictionary<string, Action<ServiceBinde
 
     private static Status Record(ICallObserver? observer, Status refusal, ICallClient client)
     {
-        observer?.Ended(new CallEnd(refusal.StatusCode, Stopwatch.GetTimestamp(), Requested: 0, observer.Begun(client), client));
+        observer?.Ended(new CallEnd(refusal.StatusCode, Stopwatch.GetTimestamp(), Requested: 0, observer.Begun(client), client) { Text = refusal.Detail });
         return refusal;
     }
 

@@ -28,4 +28,8 @@ internal interface ICallObserver
 /// <param name="Started">Timestamp at which its headers arrived.</param>
 /// <param name="Requested">Timestamp at which its unary request arrived; 0 for streams and calls without a request. Time before this is the client's.</param>
 /// <param name="Trace">From <see cref="ICallObserver.Begun"/>.</param>
-internal readonly record struct CallEnd(StatusCode Code, long Started, long Requested, object? Trace, ICallClient Client);
+internal readonly record struct CallEnd(StatusCode Code, long Started, long Requested, object? Trace, ICallClient Client)
+{
+    /// <summary>The text of a status other than OK.</summary>
+    public string? Text { get; init; }
+}
