@@ -3,7 +3,7 @@ using Kv.Actors.Raft;
 
 namespace Kv.Actors.Tests.Raft;
 
-/// <summary>A core and its rollback detector, connected as the Raft actor does. Log writes complete at once, and the record's only in <see cref="Save"/>.</summary>
+/// <summary>A core and its rollback detector, connected as in the Raft actor. Only the incarnation record waits for <see cref="Save"/>.</summary>
 internal sealed class DetectingNode
 {
     private const int ElectionTicks = 4;
