@@ -45,7 +45,8 @@ internal static class AlarmRules
         var use = limit is null ? "" : $"{kind.Describe(member, limit)} ";
         var summary = kind == LimitKind.Quota ? "The store is full, so writes are refused." : "The keys have filled their memory, so writes are refused.";
         var canHelp = limit is null || limit.Share() < 1 || LimitRules.HasHistory(cluster, kind) || member.Figures?.Health is null;
-        var finding = new Finding($"{kind.Name}-alarm", Severity.Failure, summary, use + LimitRules.AdviceFor(cluster, kind))
+        var risk = canHelp && !LimitRules.HasHistory(cluster, kind) ? $" The command below discards old versions, {LimitRules.HistoryRisk}." : "";
+        var finding = new Finding($"{kind.Name}-alarm", Severity.Failure, summary, use + LimitRules.AdviceFor(cluster, kind) + risk)
         {
             Value = limit?.Share(),
             Detail = LimitRules.LargestUserOf(cluster, kind, limit),

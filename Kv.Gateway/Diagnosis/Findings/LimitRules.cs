@@ -11,8 +11,9 @@ internal static class LimitRules
     /// <summary>A limit keeps up to a quarter for small clients, so it can refuse a large one below <see cref="NearlyFull"/>.</summary>
     public const double MayRefuse = 0.7;
 
+    public const string HistoryRisk = "even if a watcher, a tenant or an undo needs them";
+
     private const string NeverCompacted = "never-compacted";
-    private const string HistoryRisk = "even if a watcher, a tenant or an undo needs them";
     private const double HotShare = 0.2, HotChanges = 600;
     private const long NotableVersions = 10_000;
     private const long AmpleDiskBytes = 2L << 30;

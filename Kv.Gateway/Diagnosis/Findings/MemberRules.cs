@@ -103,6 +103,11 @@ internal static class MemberRules
             LinkCause.Timeout or LinkCause.Refused or LinkCause.Dns or LinkCause.Unknown => $"{Start} If it is running: {LinkTexts.RemedyOf(cause)}",
             _ => LinkTexts.RemedyOf(cause),
         };
+        if (member.IsLearner && hasLeader)
+        {
+            advice += $" It is a learner, and counts towards --max-learners. If it is gone for good: etcdctl member remove {member.Id}.";
+        }
+
         var withLeader = hasLeader ? $" If it is not wanted: etcdctl member remove {member.Id}. If it is running: {LinkTexts.RemedyOf(cause)}" : "";
         var finding = member.State switch
         {

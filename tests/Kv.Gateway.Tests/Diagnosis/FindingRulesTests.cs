@@ -167,6 +167,15 @@ public sealed partial class FindingRulesTests
     }
 
     [Fact]
+    public void A_learner_that_is_down_may_be_removed()
+    {
+        var finding = Assert.Single(FindingRules.Find(Of(Leader(), Lost(2) with { IsLearner = true })));
+
+        Assert.Contains("It is a learner", finding.Advice, StringComparison.Ordinal);
+        Assert.Contains("etcdctl member remove 2", finding.Advice, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Every_alert_has_a_finding()
     {
         var covered = _cases.Where(static one => one.Key.StartsWith("Kv", StringComparison.Ordinal) && one.Value.Ids.Length > 0);

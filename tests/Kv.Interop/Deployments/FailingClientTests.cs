@@ -36,6 +36,16 @@ public sealed class FailingClientTests
     }
 
     [InteropFact("etcdctl", "curl")]
+    public async Task Calls_of_the_v2_API_are_named_while_it_is_off()
+    {
+        await using var member = await KvServer.StartAsync();
+
+        var status = await RepeatAsync(new OperatorShell(member), $"curl -s {member.Url}/v2/keys/service", "WARNING client-errors");
+
+        Assert.Contains("--enable-v2", status, StringComparison.Ordinal);
+    }
+
+    [InteropFact("etcdctl", "curl")]
     public async Task A_warning_that_no_rule_knows_is_shown()
     {
         using var authority = new Certificates();
