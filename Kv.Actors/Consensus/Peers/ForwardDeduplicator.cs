@@ -3,17 +3,17 @@ namespace Kv.Actors.Peers;
 /// <summary>Drops repeated forwards of one member's proposals. Raft tolerates a repeated append, but a repeated proposal would be a second write.</summary>
 /// <remarks>
 /// A member numbers its forwarded proposals, starting at 1 in each incarnation. They arrive in order, so only the highest number is remembered. A proposal that
-/// arrives out of order is refused, which is equivalent to losing it.
+/// arrives out of order is refused, which is equivalent to losing it. An earlier incarnation may return after a copy has replaced it.
 /// <code>
-///  incarnation 7 number 1   accepted     incarnation 7 number 1   refused
-///  incarnation 7 number 2   accepted     incarnation 9 number 1   accepted: it was restarted
-///                                        incarnation 7 number 3   refused: that incarnation is over
+///  incarnation 7 number 1   accepted     incarnation 9 number 1   accepted
+///  incarnation 7 number 2   accepted     incarnation 7 number 2   refused
+///  incarnation 7 number 1   refused      incarnation 7 number 3   accepted
 /// </code>
 /// </remarks>
 internal sealed class ForwardDeduplicator
 {
     private const int Remembered = 16;
-    private readonly Queue<ulong> _over = new();
+    private readonly List<(ulong Incarnation, ulong Highest)> _others = [];
     private ulong _incarnation;
     private ulong _highest;
 
@@ -22,21 +22,7 @@ internal sealed class ForwardDeduplicator
     {
         if (incarnation != _incarnation)
         {
-            if (_over.Contains(incarnation))
-            {
-                return false;
-            }
-
-            if (_incarnation != 0)
-            {
-                _over.Enqueue(_incarnation);
-                if (_over.Count > Remembered)
-                {
-                    _over.Dequeue();
-                }
-            }
-
-            (_incarnation, _highest) = (incarnation, 0);
+            SwitchTo(incarnation);
         }
 
         if (number <= _highest)
@@ -46,5 +32,18 @@ internal sealed class ForwardDeduplicator
 
         _highest = number;
         return true;
+    }
+
+    private void SwitchTo(ulong incarnation)
+    {
+        var known = _others.Find(other => other.Incarnation == incarnation);
+        _others.Remove(known);
+        _others.Add((_incarnation, _highest));
+        if (_others.Count > Remembered)
+        {
+            _others.RemoveAt(0);
+        }
+
+        (_incarnation, _highest) = (incarnation, known.Highest);
     }
 }

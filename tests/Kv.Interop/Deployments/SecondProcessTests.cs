@@ -1,3 +1,5 @@
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
@@ -34,12 +36,35 @@ public sealed class SecondProcessTests
         await using var copy = KvServer.Prepare("m3");
         await ReplaceAsync(cluster, copy);
 
+        // A member records the copy's run when it hears that the copy has caught up. Until then it prefers the original.
+        var run = RecordOf(copy).Incarnations.Except(RecordOf(cluster[3]).Incarnations).Min();
+        bool KnowsRun(KvServer member) => RecordOf(member).Peers.Values.Any(runs => runs.Contains(run));
+        await Eventually.HoldsAsync(() => KnowsRun(cluster[1]) && KnowsRun(cluster[2]));
         cluster[3].Resume();
 
         await cluster[3].LogHasAsync("this is a second process with its identity");
         Assert.Equal(1, await cluster[3].EndAsync());
         await cluster.AssertReplicatesAsync(from: HostCluster.OperatorHost, to: 1);
     }
+
+    [InteropFact("network-namespaces", "etcdctl")]
+    public async Task One_of_the_two_exits_if_the_original_returns_while_the_copy_takes_its_place()
+    {
+        await using var cluster = await HostCluster.CreateAsync();
+        await using var copy = KvServer.Prepare("m3");
+        await ReplaceAsync(cluster, copy);
+
+        cluster[3].Resume();
+
+        await Eventually.HoldsAsync(() => !cluster[3].IsRunning || !copy.IsRunning);
+        var loser = copy.IsRunning ? cluster[3] : copy;
+        Assert.Equal(1, await loser.EndAsync());
+        await loser.LogHasAsync("this is a second process with its identity");
+        await cluster.AssertReplicatesAsync(from: loser == copy ? 3 : HostCluster.OperatorHost, to: 1);
+    }
+
+    private static IncarnationRecord RecordOf(KvServer member) =>
+        IncarnationRecordJson.FromJson(File.ReadAllBytes(Path.Combine(member.DataDir, "member", "kvactors-run")));
 
     private static async Task ReplaceAsync(HostCluster cluster, KvServer copy)
     {
