@@ -11,7 +11,8 @@ namespace Kv.Gateway.Hosting;
 /// <summary>Tells the other members why this one exits with an error. It logs nothing, so that the reason stays the last line of the log.</summary>
 internal static class ExitReport
 {
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
+    /// <summary>A handshake on a busy machine takes seconds. Once one member knows, an unreachable one delays the exit less.</summary>
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(5), _timeoutAfterFirst = TimeSpan.FromSeconds(1);
 
     /// <param name="node">Null if it has not started; the initial members are told then.</param>
     public static async Task SendAsync(KvServerOptions options, KvNode? node, string reason)
@@ -33,8 +34,14 @@ internal static class ExitReport
         var notice = ExitNotices.Format(own.Distinct(), reason);
 
         // The calls run apart from this thread, because reading the certificates may hang. A member that cannot be told points to this one's log.
-        var calls = others.Select(url => Task.Run(() => network.PostAsync(url, ExitNotices.Path, notice, deadline.Token)));
+        var calls = others.Select(url => Task.Run(() => TellAsync(url)));
         await Task.WhenAll(calls).WaitAsync(deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        async Task TellAsync(string url)
+        {
+            await network.PostAsync(url, ExitNotices.Path, notice, deadline.Token).ConfigureAwait(false);
+            deadline.CancelAfter(_timeoutAfterFirst);
+        }
     }
 
     /// <summary>Returns null if the settings are the reason for the exit.</summary>
