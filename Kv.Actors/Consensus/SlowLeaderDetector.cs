@@ -44,8 +44,15 @@ internal sealed class SlowLeaderDetector(TimeSpan timeout)
 
         (_periodEnd, _fastest) = (now.Plus(_period), null);
         core.WriteMicroseconds = (ulong)Math.Max(1, fastest.TotalMicroseconds);
-        var successor = timeout > TimeSpan.Zero && core.Role == Role.Leader ? FasterFollower(core) : null;
-        _slowFor = successor is null ? TimeSpan.Zero : _slowFor + _period;
+        if (timeout <= TimeSpan.Zero || core.Role != Role.Leader || FasterMajority(core, core.WriteMicroseconds, peer => IsFaster(peer, core)) is null)
+        {
+            _slowFor = TimeSpan.Zero;
+            return null;
+        }
+
+        // A follower may lack an entry at this moment because a message is late. Such a second does not count, but says nothing against the earlier ones.
+        var successor = FasterFollower(core);
+        _slowFor += successor is null ? TimeSpan.Zero : _period;
         if (successor is null || _slowFor < timeout || now < _quietUntil)
         {
             return null;
@@ -55,13 +62,16 @@ internal sealed class SlowLeaderDetector(TimeSpan timeout)
         return successor;
     }
 
-    /// <summary>Returns the voter with the fastest disk, if a majority of the voters is much faster than the leader.</summary>
+    /// <summary>Returns the voter with the fastest disk, if a majority of the voters is much faster than the leader and has all its entries.</summary>
     private static Progress? FasterFollower(RaftCore core)
     {
-        var faster = FasterMajority(core, core.WriteMicroseconds, peer => peer is { State: ProgressState.Replicate, WriteMicroseconds: > 0 }
-            && peer.WriteMicroseconds + MarginMicroseconds <= core.WriteMicroseconds && peer.Match >= core.Log.Stable);
+        var faster = FasterMajority(
+            core, core.WriteMicroseconds, peer => IsFaster(peer, core) && peer.State == ProgressState.Replicate && peer.Match >= core.Log.Stable);
         return faster?.MinBy(static peer => peer.WriteMicroseconds);
     }
+
+    private static bool IsFaster(Progress peer, RaftCore core) =>
+        peer.WriteMicroseconds > 0 && peer.WriteMicroseconds + MarginMicroseconds <= core.WriteMicroseconds;
 
     /// <summary>Returns the other voters that meet a condition and are much faster than the given time; null unless they are a majority.</summary>
     private static List<Progress>? FasterMajority(RaftCore core, ulong microseconds, Func<Progress, bool> condition)

@@ -56,6 +56,20 @@ public sealed class SlowLeaderDetectorTests
     }
 
     [Fact]
+    public void A_late_acknowledgement_does_not_restart_the_count()
+    {
+        Report(2, 2);
+        Write(20, seconds: 14);
+        _nodes[1].Propose(new byte[1]);
+        _nodes.Sync(1);
+        Assert.Equal(0UL, Write(20, seconds: 1));
+
+        Report(2, 2);
+
+        Assert.Equal(2UL, Write(20, seconds: 1));
+    }
+
+    [Fact]
     public void A_timeout_of_zero_turns_transfers_off_and_the_time_is_still_reported()
     {
         _detector = new SlowLeaderDetector(TimeSpan.Zero);
