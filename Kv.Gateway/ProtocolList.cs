@@ -29,6 +29,10 @@ internal sealed class ProtocolList : IAsyncDisposable
         {
             _all.Add(new V2Protocol(context));
         }
+        else
+        {
+            _all.Add(new DisabledV2Protocol(context));
+        }
 
         var json = Etcd.Json(TextResponses.NotFound, new HttpAccess([], ["*"]), takesCertificates: true);      // its users check the origin themselves
         var undo = new UndoProtocol(context, json.Handle);

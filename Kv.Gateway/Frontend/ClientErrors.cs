@@ -7,8 +7,6 @@ namespace Kv.Gateway;
 /// <summary>The mistakes that etcd's clients keep making, for the findings. Thread-safe.</summary>
 internal sealed class ClientErrors(TimeProvider clock)
 {
-    public const string V2IsOff = "404 page not found: the v2 API is off";
-
     private const int MaxTextLength = 200;
 
     /// <summary>A watcher may have ended since, so it is not reported for longer.</summary>

@@ -10,8 +10,8 @@ public sealed class ProtocolListTests
 {
     /// <summary>The handle has no node, so a protocol that used it while the server is built would throw.</summary>
     [Theory]
-    [InlineData("", "StatusProtocol EtcdProtocol UndoProtocol TenantProtocol DiagnosisProtocol UiProtocol")]
-    [InlineData("--enable-ui=false", "StatusProtocol EtcdProtocol UndoProtocol TenantProtocol DiagnosisProtocol")]
+    [InlineData("", "StatusProtocol DisabledV2Protocol EtcdProtocol UndoProtocol TenantProtocol DiagnosisProtocol UiProtocol")]
+    [InlineData("--enable-ui=false", "StatusProtocol DisabledV2Protocol EtcdProtocol UndoProtocol TenantProtocol DiagnosisProtocol")]
     [InlineData(
         "--enable-v2 --enable-consul", "StatusProtocol V2Protocol EtcdProtocol UndoProtocol TenantProtocol DiagnosisProtocol UiProtocol ConsulProtocol")]
     public async Task Only_enabled_protocols_are_created_and_none_needs_the_node_yet(string flags, string expected)

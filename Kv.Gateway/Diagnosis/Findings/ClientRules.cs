@@ -24,7 +24,7 @@ internal static class ClientRules
         new("not supported for learner", Severity.Warning, "call a learner",
             "Promote it with 'etcdctl member promote', or remove it from their endpoints."),
         new("too many learner", Severity.Warning, "cannot add a learner", "Promote or remove a learner of 'etcdctl member list', or raise --max-learners."),
-        new(ClientErrors.V2IsOff, Severity.Warning, "use the v2 API, which is off", "Move them to v3, or start all members with --enable-v2."),
+        new("the v2 API is off", Severity.Warning, "use the v2 API, which is off", "Move them to v3, or start all members with --enable-v2."),
         new("has been compacted", Severity.Notice, "ask for compacted revisions",
             "If they never get through, raise --auto-compaction-retention, or let the client that compacts keep more history."),
         new("lease not found", Severity.Notice, "use leases that have expired", "Check that they renew their leases in time, or choose a longer TTL."),

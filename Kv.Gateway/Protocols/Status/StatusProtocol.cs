@@ -1,4 +1,3 @@
-using System.Net;
 using Kv.Gateway.Config;
 using Kv.Gateway.Kestrel;
 
@@ -21,20 +20,7 @@ internal sealed class StatusProtocol(ProtocolContext context) : IProtocol
         .Select(static pattern => new ClientRoute(pattern, IsReplaceable: true));
 
     /// <summary>Returns the last step of the pipeline: it answers unknown paths itself, as Go's server does, and never calls <paramref name="next"/>.</summary>
-    public RequestDelegate Use(RequestDelegate next)
-    {
-        var pages = context.Access.Guard(HttpEndpoints.ClientPages(_probe, context.Metrics, context.Log));
-        return http =>
-        {
-            if (!context.Options.EnableV2 && http.Request.Path.StartsWithSegments("/v2", StringComparison.Ordinal))
-            {
-                var client = http.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, http.Connection.RemotePort) : null;
-                context.ClientErrors.Calls.Add(ClientErrors.V2IsOff, ("/v2", client));
-            }
-
-            return pages(http);
-        };
-    }
+    public RequestDelegate Use(RequestDelegate next) => context.Access.Guard(HttpEndpoints.ClientPages(_probe, context.Metrics, context.Log));
 
     /// <inheritdoc/>
     public void OnNodeStarted()
