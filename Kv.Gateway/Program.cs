@@ -3,6 +3,7 @@ using Kv.Gateway.Commands;
 using Kv.Gateway.Config;
 using Kv.Gateway.Hosting;
 using Kv.Gateway.Platform;
+using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway;
 
@@ -13,6 +14,7 @@ internal static class Program
     private static async Task<int> Main(string[] args)
     {
         ThisProcess.Prepare();
+        ProcessOwner.IsServer = true;
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(static pair => (string)pair.Key, static pair => (string?)pair.Value ?? "", StringComparer.Ordinal);
         HeapLimit.Apply(environment);

@@ -50,7 +50,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         _times = new ApplyDurationMetrics(setup.Shared.Metrics);
         _alarmMetrics = new AlarmMetrics(setup.Shared.Metrics);
         _memoryAlarm = new MemoryAlarm(setup.Member, setup.Limits.Keys, line => _log.Warning("{0}", line));
-        _collector = GCSettings.IsServerGC ? null : IdleCollector.OfProcess(setup.Shared.Clock);      // server GC schedules its own collections
+        _collector = ProcessOwner.IsServer && !GCSettings.IsServerGC ? IdleCollector.OfProcess(setup.Shared.Clock) : null;      // server GC needs no help
         _compaction = new CompactionRun(setup.Limits.CompactStepRecords, setup.Shared.Clock, setup.Shared.Metrics);
         Become(Applying);
     }

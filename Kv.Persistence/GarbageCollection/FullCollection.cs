@@ -8,7 +8,8 @@ namespace Kv.Persistence.GarbageCollection;
 /// <remarks>
 /// .NET 10 ends its background collector thread after 20 s without work. When the next collection starts a new thread, it sometimes does not see that thread
 /// yet, and falls back to a blocking collection, which takes 70 ms per million keys (dotnet/runtime#119383, fixed in .NET 11). To avoid this on Linux, the
-/// calling thread briefly shares one processor with the new thread under batch scheduling, in which a waking thread does not preempt another.
+/// calling thread briefly shares one processor with the new thread under batch scheduling, in which a waking thread does not preempt another. Only the
+/// server does so, because it cannot tell the new thread from the threads of an application that embeds it.
 /// </remarks>
 public static class FullCollection
 {
@@ -29,7 +30,7 @@ public static class FullCollection
     public static void Begin()
     {
         Span<byte> processors = stackalloc byte[MaxProcessors / 8];
-        if (!OperatingSystem.IsLinux() || !Directory.Exists(LinuxCalls.Threads) || LinuxCalls.GetPolicy(CallingThread) != NormalPolicy
+        if (!ProcessOwner.IsServer || !OperatingSystem.IsLinux() || !Directory.Exists(LinuxCalls.Threads) || LinuxCalls.GetPolicy(CallingThread) != NormalPolicy
             || LinuxCalls.GetProcessors(CallingThread, processors.Length, ref processors[0]) != 0)
         {
             Collect();

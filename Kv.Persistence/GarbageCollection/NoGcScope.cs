@@ -17,14 +17,14 @@ public sealed class NoGcScope : IDisposable
     /// <summary>Whether garbage collection is suspended by this scope.</summary>
     public bool IsActive => _holds && GCSettings.LatencyMode == GCLatencyMode.NoGCRegion;
 
-    /// <summary>Suspends garbage collection if the file is large enough and nothing else in the process has done so.</summary>
+    /// <summary>Suspends garbage collection in the server, if the file is large enough and nothing else in the process has done so.</summary>
     /// <param name="fileBytes">Bytes of the file to be loaded.</param>
     /// <returns>To be disposed of after the load.</returns>
     public static NoGcScope Begin(long fileBytes)
     {
         var bytes = Math.Min(Math.Min(fileBytes * HeapPerFile, MaxBytes), GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ShareOfMemory);
         var isWorthwhile = Math.Min(fileBytes, bytes) >= MinBytes && GC.GetTotalMemory(forceFullCollection: false) <= SmallHeap;
-        if (!isWorthwhile || Interlocked.Exchange(ref _inUse, 1) != 0)
+        if (!ProcessOwner.IsServer || !isWorthwhile || Interlocked.Exchange(ref _inUse, 1) != 0)
         {
             return new NoGcScope(holds: false);
         }

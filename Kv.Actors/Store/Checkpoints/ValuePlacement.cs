@@ -316,7 +316,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     private void Collect(long freed)
     {
         _freedMemory += freed;
-        if (_freedMemory >= WorthCollecting && _freedMemory >= GC.GetTotalMemory(forceFullCollection: false) / CollectedPart)
+        if (ProcessOwner.IsServer && _freedMemory >= WorthCollecting && _freedMemory >= GC.GetTotalMemory(forceFullCollection: false) / CollectedPart)
         {
             BeginCollection();
         }

@@ -5,9 +5,21 @@ namespace Kv.Persistence.Tests.GarbageCollection;
 /// <summary>Tests of the no-GC region that hold in a process with other tests. Not parallel, as the region affects the whole process.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 [Collection(Name)]
-public sealed class NoGcScopeTests
+public sealed class NoGcScopeTests : IDisposable
 {
     internal const string Name = "loading heap";
+
+    public NoGcScopeTests() => ProcessOwner.IsServer = true;
+
+    public void Dispose() => ProcessOwner.IsServer = false;
+
+    [Fact]
+    public void An_embedded_member_does_not_suspend_the_collections_of_its_application()
+    {
+        ProcessOwner.IsServer = false;
+        using var heap = NoGcScope.Begin(5 << 20);
+        Assert.NotEqual(System.Runtime.GCLatencyMode.NoGCRegion, System.Runtime.GCSettings.LatencyMode);
+    }
 
     [Fact]
     public void A_small_load_does_not_start_a_region()
