@@ -91,17 +91,24 @@ internal static class ExtensionLoader
             }
         }
 
+        if (ExtensionDependencies.FindUnusable(assembly) is { } problem)
+        {
+            throw Refuse(name, problem);
+        }
+
         try
         {
-            return assembly.GetType(className) ?? throw Refuse(name, $"{assemblyName}.dll has no such class. Its actors are: {ActorsOf(assembly)}");
+            var type = assembly.GetType(className) ?? throw Refuse(name, $"{assemblyName}.dll has no such class. Its actors are: {ActorsOf(assembly)}");
+            ExtensionDependencies.Compile(type);
+            return type;
         }
         catch (IOException missing)
         {
             throw Refuse(name, $"a dependency is missing from the folder of {assemblyName}.dll: {missing.Message}");
         }
-        catch (TypeLoadException other)
+        catch (Exception other) when (other is TypeLoadException or MissingMemberException)
         {
-            throw Refuse(name, $"it was built against another version of the service: {other.Message}");
+            throw Refuse(name, $"it was built against another version of the service or of a library: {other.Message}");
         }
     }
 
