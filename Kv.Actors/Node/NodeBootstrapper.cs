@@ -197,7 +197,11 @@ internal sealed class NodeBootstrapper
             Incarnations = started.Incarnations,
             IncarnationFile = started.IncarnationFile,
             Machine = machine,
-            Proposer = new Proposer(member.Waiting, member.Status, settings.MaxRequestBytes, clock),
+            Proposer = new Proposer(member.Waiting, member.Status, settings.MaxRequestBytes, clock)
+            {
+                Published = member.PublishedState,
+                Executor = _host.Executor,
+            },
             Tokens = new SimpleTokens(settings.Auth.TokenLife),
             Lessor = new SynchronizedLessor(clock, settings.Lessor),
             DiskWait = _wait,

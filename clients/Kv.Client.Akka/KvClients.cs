@@ -31,7 +31,14 @@ internal sealed class KvClients : IExtension
         }
 
         var clients = system.WithExtension<KvClients, Provider>()._clients;
-        return clients.GetOrAdd($"{options.User}@{string.Join(',', options.Endpoints)}", _ => new Lazy<KvClient>(() => new KvClient(options))).Value;
+        return clients.GetOrAdd($"{options.User}@{string.Join(',', options.Endpoints)}", _ => new Lazy<KvClient>(Create)).Value;
+
+        KvClient Create()
+        {
+            var client = new KvClient(options);
+            SystemLogger.Attach(client, system);
+            return client;
+        }
     }
 
     private static KvClient? Registered(ExtendedActorSystem system) =>

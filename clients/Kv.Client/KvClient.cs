@@ -5,7 +5,6 @@ using Kv.Client.Connections;
 using Kv.Client.Sessions;
 using Kv.Client.Watching;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Client;
 
@@ -35,13 +34,13 @@ public class KvClient : IAsyncDisposable, IDisposable
 
     /// <summary>Creates a client, which connects at the first call.</summary>
     /// <param name="options">Options, which are copied: later changes have no effect.</param>
-    /// <param name="logger">Logs lost connections, watches and leases; null for none.</param>
+    /// <param name="logger">Logs lost connections, watches and leases. Without one, the client logs through the actor system whose streams use it.</param>
     /// <param name="clock">For deadlines and leases; null for the system's.</param>
     /// <exception cref="ArgumentException">One of the endpoints is not a valid address.</exception>
     public KvClient(KvClientOptions options, ILogger<KvClient>? logger = null, TimeProvider? clock = null)
     {
         ArgumentNullException.ThrowIfNull(options);
-        _connection = new KvConnection(options, logger ?? NullLogger<KvClient>.Instance, clock ?? TimeProvider.System);
+        _connection = new KvConnection(options, (ILogger?)logger ?? new FallbackLogger(), clock ?? TimeProvider.System);
         _session = new WriteSession(_connection, options.MarkerPrefix);
     }
 
@@ -58,6 +57,9 @@ public class KvClient : IAsyncDisposable, IDisposable
 
     /// <summary>Maintenance of the members, as in <c>etcdctl endpoint</c>, <c>alarm</c>, <c>defrag</c> and <c>snapshot</c>.</summary>
     public virtual KvMaintenance Maintenance => new(Connection);
+
+    /// <summary>Null if the client has a logger of its own.</summary>
+    internal FallbackLogger? FallbackLog => _connection?.Log as FallbackLogger;
 
     internal KvConnection Connection => _connection ?? throw StandIn.Exception(nameof(KvClient));
 

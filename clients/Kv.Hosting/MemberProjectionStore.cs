@@ -2,6 +2,7 @@ extern alias client;
 
 using Akka.Actor;
 using Akka.Configuration;
+using client::Kv.Actors.Consumers;
 using client::Kv.Actors.Events;
 using Kv.Actors.EventStore;
 using Kv.Actors.Extensions;
@@ -29,14 +30,16 @@ internal sealed class MemberProjectionStore(ExtendedActorSystem system) : IProje
         return entry is { Lease.Value: not 0 } ? null : entry?.ModRevision ?? 0;
     }
 
-    public async Task<IProjectionLease> GrantAsync(TimeSpan ttl, CancellationToken cancel)
+    public async Task<IOwnerLease> GrantAsync(TimeSpan ttl, CancellationToken cancel)
     {
         var kv = KvNode.Of(system).Context;
         return new Lease(kv, await kv.HoldLeaseAsync(ttl).ConfigureAwait(false));
     }
 
-    private sealed class Lease(KvContext kv, KvLease lease) : IProjectionLease
+    private sealed class Lease(KvContext kv, KvLease lease) : IOwnerLease
     {
+        public long Id => lease.Id.Value;
+
         public CancellationToken Lost => lease.Lost;
 
         public bool IsHeld => !lease.Lost.IsCancellationRequested;

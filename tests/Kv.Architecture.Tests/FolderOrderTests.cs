@@ -29,7 +29,7 @@ public sealed class FolderOrderTests
             ["Common/Protos"],
             ["Common/Model", "Common/Metrics", "Common/Messaging"],
             ["Store/Mvcc", "Lease", "Store/Auth", "Consensus/Membership", "Consensus/Raft", "Applications/Persistence/Events"],
-            ["Tenants/Records", "Tenants/Scheduling"],
+            ["Tenants/Records", "Tenants/Scheduling", "Applications/Consumers"],
             ["Watch", "Store/State"],
             ["Store/ZooKeeperTree/Wire"],
             ["Store/ZooKeeperTree"],

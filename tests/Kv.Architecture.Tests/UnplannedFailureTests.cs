@@ -15,6 +15,7 @@ public sealed partial class UnplannedFailureTests
     /// <summary>The files that catch every exception and do not throw again, with the reason why that is safe.</summary>
     private static readonly Dictionary<string, string> _catchEverything = new()
     {
+        ["Kv.Actors/Applications/Consumers/ConsumerBatch.cs"] = "runs a user's handler; a failure ends the run, and the next begins at the stored position",
         ["Kv.Actors/Adapters/Consul/Health/HealthCheckActor.cs"] = "fails one check, or reads all checks again into the actor's own state",
         ["Kv.Actors/Applications/AkkaCluster/AkkaClusterHost.cs"] = "replaces the users' actor system, on which the store does not depend",
         ["Kv.Actors/Applications/Extensions/MessageSerializer.cs"] = "drops one message that a user's type could not read",

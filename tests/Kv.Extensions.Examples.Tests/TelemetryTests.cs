@@ -97,6 +97,31 @@ public sealed class TelemetryTests : IDisposable
     }
 
     [Fact]
+    public async Task A_projection_whose_reader_hangs_lags()
+    {
+        await using var server = await KvTestServer.StartAsync();
+        await using var writer = await TestHost.StartAsync(akka => akka.WithKvPersistence(server.Url));
+        var release = new TaskCompletionSource();
+        var calls = 0;
+        var options = new KvProjectionOptions { Name = "hung", Tag = Orders.Tag, OnReset = _ => Task.CompletedTask, LoadOffset = _ => LoadAsync() };
+        await using var node = await TestHost.StartAsync(akka => akka
+            .WithKvPersistence(server.Url).WithKvBatchProjection(options, static (_, _) => Task.CompletedTask));
+
+        // The second call is the check of an idle projection, which reads no event until it has returned.
+        await Eventually.HoldsAsync(() => calls == 2);
+        await Orders.PersistAsync(writer.System, "anna", "tea");
+
+        await ExpectAsync("projection.lag projection=hung: [1-9]");
+        release.SetResult();
+
+        async Task<string> LoadAsync()
+        {
+            await (++calls == 2 ? release.Task : Task.CompletedTask);
+            return "";
+        }
+    }
+
+    [Fact]
     public async Task A_watch_whose_reader_is_stuck_lags()
     {
         await using var server = await KvTestServer.StartAsync();

@@ -8,7 +8,7 @@ namespace Kv.Actors.Extensions;
 internal static class ChangeReader
 {
     /// <summary>Number of changes after which a call stops at the next revision boundary, so that other work can run.</summary>
-    private const int MaxScan = 20_000;
+    public const int MaxScan = 20_000;
 
     private static readonly Histogram<long> _lag = new Meter("Kv.Member").CreateHistogram<long>(
         "kv.member.watch.lag", "{revision}", "Revisions by which a subscription, stream or live query in a member is behind when it reads a change.");
@@ -48,7 +48,7 @@ internal static class ChangeReader
     /// The history is complete from the compact revision on. Earlier changes remain until the compaction has finished, so that a reader that keeps up misses
     /// none. After a restore, the compaction counts as finished.
     /// </remarks>
-    private static bool IsComplete(MvccRoot root, int index, long next) =>
+    public static bool IsComplete(MvccRoot root, int index, long next) =>
         next >= root.CompactRevision || (next > root.FinishedCompactRevision && index > 0 && root.History[index].ModRevision == next);
 
     private static KvChange[] Collect(MvccRoot root, KeyRange range, int from, long revision)

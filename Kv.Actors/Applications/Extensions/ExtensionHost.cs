@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Streams;
 using Kv.Actors.Admission;
 using Kv.Actors.Apply;
+using Kv.Actors.Consumers;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
@@ -55,9 +56,7 @@ internal sealed class ExtensionHost : NodeFeature
             setup.Member.Audience.Join();                      // extensions may wait for changes without subscribing
             return actors.Start(ActorProps.Of(() => new ExtensionsActor(services, types)), "extensions");
         });
-        _context = new(() => new KvContext(
-            services, _actor.Value, "the host", new RequestLimiter(int.MaxValue), new Lazy<ActorMaterializer>(() => system.Materializer()),
-            failure => Logging.GetLogger(system, nameof(KvContext)).Error(failure, "a stream of changes failed: {0}", failure.Message)));
+        _context = new(() => CreateHostContext(system));
     }
 
     /// <summary>The operator's actors.</summary>
@@ -114,6 +113,17 @@ internal sealed class ExtensionHost : NodeFeature
     /// <summary>Restarts the extension that an unhandled exception comes from, for example on its own thread or in an <c>async void</c> method.</summary>
     /// <returns>Whether the exception came from an extension, so that the process can continue.</returns>
     public bool TakeUnhandled(Exception failure) => RuntimeBuild.LoadsCode && StopCulprit(failure);
+
+    private KvContext CreateHostContext(ActorSystem system)
+    {
+        var log = Logging.GetLogger(system, nameof(KvContext));
+        var materializer = new Lazy<ActorMaterializer>(() => system.Materializer());
+        var context = new KvContext(Services, _actor.Value, "the host", new RequestLimiter(int.MaxValue), materializer, Log);
+        _ = system.WhenTerminated.ContinueWith(_ => context.End(), TaskScheduler.Default);
+        return context;
+
+        void Log(Exception failure) => log.Error(failure, failure is ConsumerException ? "{0}" : "a stream of changes failed: {0}", failure.Message);
+    }
 
     [RequiresUnreferencedCode("It looks for the extension's methods in the stack trace.")]
     private bool StopCulprit(Exception failure)

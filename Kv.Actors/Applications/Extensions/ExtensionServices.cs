@@ -31,6 +31,9 @@ internal sealed record ExtensionServices(
     /// <summary>Finds the extension that takes too much memory.</summary>
     public required MemoryGuard Memory { get; init; }
 
+    /// <summary>The extensions that keep failing or are stuck. Their supervisor replaces the list each second.</summary>
+    public IReadOnlyList<ExtensionProblem> Problems { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = [];
+
     /// <summary>Finds a root with every write acknowledged before the call.</summary>
     public required Func<CancellationToken, ValueTask<Outcome<StoreRoot>>> Read { get; init; }
 

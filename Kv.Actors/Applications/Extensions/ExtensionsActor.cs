@@ -51,8 +51,10 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         Receive<ExtensionsCommand.Check>(_ => Check());
         Receive<ExtensionsCommand.Missed>(missed =>
             _log.Warning("{0} reads changes too slowly: the changes from revision {1} on were compacted before it received them", missed.Reader, missed.From));
+        Receive<ExtensionsCommand.Warn>(warning => _log.Warning("{0}", warning.Text));
         Receive<ExtensionsCommand.Stop>(Stop);
         Receive<ExtensionsCommand.GiveUp>(GiveUp);
+        Receive<ActorIdentity>(answer => ExtensionOf(answer.Subject ?? Self)?.Answered());
         Receive<Terminated>(Ended);
         Receive<RaftView>(Led);
         Receive<UnhandledMessage>(WarnOfIgnored);
@@ -185,9 +187,9 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         var name = extension.Type.Name;
         if (extension.Failure is { } failure)
         {
-            var pause = extension.Failed(MonotonicTime.Now(_services.Clock));
-            Timers.StartSingleTimer(name, new ExtensionsCommand.Retry(name), pause);
             var cause = failure is ActorInitializationException ? failure.GetBaseException() : failure;
+            var pause = extension.Failed(MonotonicTime.Now(_services.Clock), cause.Message);
+            Timers.StartSingleTimer(name, new ExtensionsCommand.Retry(name), pause);
             var advice = cause is TypeLoadException or MissingMemberException ? " Build it against this version of the service." : "";
             _log.Error(failure, "extension {0} failed, and starts again in {1} s: {2}{3}", name, pause.TotalSeconds, cause.Message, advice);
         }
@@ -232,11 +234,12 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         _stopping?.TrySetResult(false);
     }
 
-    /// <summary>Checks for extensions that block their thread, flood the log with writes, or use too much memory.</summary>
+    /// <summary>Checks for extensions that keep failing, are stuck, block their thread, flood the log with writes, or use too much memory.</summary>
     private void Check()
     {
         var running = _extensions.Values.Where(static extension => extension.Actor is not null).ToList();
         CheckThreads(running);
+        PublishProblems();
         foreach (var extension in running)
         {
             if (extension.Requests.TakeWarning() is { } refused)
@@ -270,6 +273,16 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
             {
                 Context.System.Dispatchers.Lookup(ExtensionDispatcher.IdOf(extension.Type.Name)).Schedule(answer);
             }
+        }
+    }
+
+    private void PublishProblems()
+    {
+        var now = MonotonicTime.Now(_services.Clock);
+        _services.Problems = [.. _extensions.Values.Select(extension => extension.FindProblem(now)).OfType<ExtensionProblem>()];
+        foreach (var extension in _extensions.Values)
+        {
+            extension.Ask(now, Self);
         }
     }
 

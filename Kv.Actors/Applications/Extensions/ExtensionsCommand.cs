@@ -25,6 +25,9 @@ internal abstract record ExtensionsCommand
     /// <param name="From">The first revision that is missing.</param>
     public sealed record Missed(string Reader, long From) : ExtensionsCommand;
 
+    /// <summary>Log a consumer's warning.</summary>
+    public sealed record Warn(string Text) : ExtensionsCommand;
+
     /// <summary>Stop all extensions for good.</summary>
     /// <param name="Done">Receives whether all extensions stopped in time.</param>
     /// <param name="IsLast">Whether extensions that do not stop in time are abandoned.</param>

@@ -4,6 +4,7 @@ using Akka.Streams;
 using Akka.Streams.Dsl;
 using Akka.Util;
 using Kv.Actors.Admission;
+using Kv.Actors.Consumers;
 using Kv.Actors.Dispatch;
 using Kv.Actors.Model;
 
@@ -11,7 +12,7 @@ namespace Kv.Actors.Extensions;
 
 /// <summary>Access to the service for an actor inside it: reads, transactions, leases, changes and leadership. Thread-safe.</summary>
 /// <remarks>
-/// An extension receives one in its constructor. When the extension's actor ends, its leases are revoked, and its subscriptions and sources end.
+/// An extension receives one in its constructor. When the extension's actor ends, its leases are revoked, and its consumers, subscriptions and sources end.
 /// Permissions are not checked, because extensions are the operator's own code.
 /// </remarks>
 /// <example><code>
@@ -47,10 +48,13 @@ public sealed class KvContext
     /// <param name="name">The actor's name in log lines.</param>
     /// <param name="requests">Limits its writes.</param>
     /// <param name="materializer">Runs its streams; shut down when the context ends.</param>
-    /// <param name="fail">Called when one of its streams has failed.</param>
+    /// <param name="fail">Called when one of its streams or consumers has failed.</param>
     internal KvContext(
-        ExtensionServices services, IActorRef extensions, string name, RequestLimiter requests, Lazy<ActorMaterializer> materializer, Action<Exception> fail) =>
+        ExtensionServices services, IActorRef extensions, string name, RequestLimiter requests, Lazy<ActorMaterializer> materializer, Action<Exception> fail)
+    {
         (_services, _extensions, _name, _requests, _materializer, _fail) = (services, extensions, name, requests, materializer, fail);
+        Consumers = new ExtensionConsumers(services, fail, _ended.Token);
+    }
 
     /// <summary>The newest state on this member, which may be slightly behind the leader's. Reading it costs nothing.</summary>
     public KvState State => new(_services.PublishedState.Current.Kv);
@@ -63,6 +67,8 @@ public sealed class KvContext
 
     /// <summary>Runs streams on the extension's own thread, so that a blocking stream does not delay anything else.</summary>
     public IMaterializer Materializer => _materializer.Value;
+
+    internal ExtensionConsumers Consumers { get; }
 
     private Requester Requester => Requester.InProcess(RequesterKind.Extension, _name);
 
@@ -78,6 +84,55 @@ public sealed class KvContext
     /// <param name="ttl">Time until its keys are deleted if this member crashes; whole seconds, at least 2.</param>
     /// <exception cref="KvException">It was not granted.</exception>
     public Task<KvLease> HoldLeaseAsync(TimeSpan ttl) => _services.Executor.Detach(GrantAsync(ttl));
+
+    /// <summary>Starts a consumer, which passes each change of a range to a handler, in order, and stores its position.</summary>
+    /// <remarks>
+    /// Of all instances with one name, on any member or client, one is active. The handler runs on the extension's thread. Its writes through the
+    /// <see cref="KvConsumerContext"/> happen exactly once, and its other effects at least once. If it throws, or if the consumer has missed changes, the
+    /// extension fails and is restarted.
+    /// </remarks>
+    /// <param name="name">Identifies the position. It has at most 128 bytes, and no slash.</param>
+    /// <param name="range">The keys, such as <c>KeyRange.Prefix("config/")</c>.</param>
+    /// <param name="handler">Gets one change at a time.</param>
+    /// <param name="options">Whether the consumer gets listings.</param>
+    /// <exception cref="ArgumentException">The name is invalid, or the range has no key.</exception>
+    /// <example><code>
+    /// kv.Consume("audit", KeyRange.Prefix("config/"), (change, context) => context.Put($"audit/{change.Revision}/{change.Key}", $"{change.Kind}"));
+    /// </code></example>
+    public void Consume(string name, KeyRange range, Func<KvConsumerChange, KvConsumerContext, Task> handler, KvConsumerOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        if (range.Key is not { Length: > 0 } || range.IsEmpty)
+        {
+            throw new ArgumentException("The range has no key.", nameof(range));
+        }
+
+        var consumed = new ConsumedRange([.. range.Key], [.. range.End ?? []]);
+        var definition = new ConsumerDefinition(new ConsumerKeys(name), consumed, new MemberConsumerStore(this, _services), Warn)
+        {
+            IncludeExisting = options?.IncludeExisting ?? false,
+            ListAfterGap = options?.ListAfterGap ?? false,
+        };
+        if (!RunsOnLeaderGuard.IsCallerRefused)                // the consumer would outlive the actor
+        {
+            Consumers.Start(definition, handler, Materializer.ExecutionContext);
+        }
+
+        void Warn(string text) => _extensions.Tell(new ExtensionsCommand.Warn(text), ActorRefs.NoSender);
+    }
+
+    /// <inheritdoc cref="Consume(string, KeyRange, Func{KvConsumerChange, KvConsumerContext, Task}, KvConsumerOptions?)"/>
+    public void Consume(string name, KeyRange range, Action<KvConsumerChange, KvConsumerContext> handler, KvConsumerOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        Consume(name, range, HandleAsync, options);
+
+        Task HandleAsync(KvConsumerChange change, KvConsumerContext context)
+        {
+            handler(change, context);
+            return Task.CompletedTask;
+        }
+    }
 
     /// <summary>
     /// Sends an actor the changes of a range as <see cref="KvChanges"/>, one at a time, each when the handler of the previous one is done.

@@ -42,7 +42,9 @@ public sealed class KvLease : IAsyncDisposable
     /// <summary>Revokes the lease, which deletes its keys.</summary>
     public async ValueTask DisposeAsync()
     {
-        _released.TrySetResult();
+        // Under the caller's task scheduler, the renewal would continue in the thread pool, outside the simulation's control.
+        _ = Task.CompletedTask.ContinueWith(
+            _ => _released.TrySetResult(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         await _kept.ConfigureAwait(false);
     }
 

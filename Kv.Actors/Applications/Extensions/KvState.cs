@@ -28,6 +28,8 @@ public sealed class KvState
     /// <summary>The revision: that of the last transaction in it.</summary>
     public long Revision { get; }
 
+    internal MvccRoot Root => _root;
+
     private bool IsNewest => Revision == _root.CurrentRevision;
 
     /// <summary>Reads one key; null if it does not exist.</summary>

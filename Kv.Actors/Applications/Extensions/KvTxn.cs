@@ -13,7 +13,7 @@ namespace Kv.Actors.Extensions;
 public sealed class KvTxn
 {
     /// <summary>The request that is replicated.</summary>
-    internal TxnRequest Request { get; } = new();
+    internal TxnRequest Request { get; init; } = new();
 
     /// <summary>Adds the condition that a key does not exist.</summary>
     public KvTxn IfMissing(KvBytes key) => IfUnchanged(key, 0);

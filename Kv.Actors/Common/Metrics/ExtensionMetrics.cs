@@ -15,6 +15,10 @@ public sealed class ExtensionMetrics
         Writes = registry.Counters(
             "kvactors_extension_writes_total", "The total number of transactions and leases that an extension has requested.", "extension");
         AllocatedBytes = registry.Gauges("kvactors_extension_allocated_bytes", "Bytes that an extension's thread has allocated since it started.", "extension");
+        StuckSeconds = registry.Gauges(
+            "kvactors_extension_stuck_seconds", "Seconds for which an extension has had a message or a change, and has finished none.", "extension");
+        ConsumerLag = registry.Gauges(
+            "kvactors_consumer_lag_revisions", "Revisions since the oldest change that waits for a consumer on this member; 0 if none does.", "consumer");
     }
 
     /// <summary>1 while an extension runs.</summary>
@@ -31,4 +35,10 @@ public sealed class ExtensionMetrics
 
     /// <summary>Bytes that an extension's thread has allocated.</summary>
     public MetricFamily<Gauge> AllocatedBytes { get; }
+
+    /// <summary>Seconds for which an extension has not finished a message or a change.</summary>
+    internal MetricFamily<Gauge> StuckSeconds { get; }
+
+    /// <summary>The lag of each consumer, by its name.</summary>
+    internal MetricFamily<Gauge> ConsumerLag { get; }
 }

@@ -59,8 +59,25 @@ internal sealed partial class RequestGate
             return FailAsync<T>(turn: null, tooLong);
         }
 
-        return NeedsTurn(root, write.Requester) ? WriteInTurnAsync<T>(root, write) : WriteWhenRoomAsync<T>(write, turn: null);
+        return _setup.Proposer.NeedsPreparation(write.Request) ? WritePreparedAsync<T>(write) : WriteWhenDueAsync<T>(root, write);
     }
+
+    /// <summary>Prepares a compaction. The client may have its revision from a member that is ahead of this one.</summary>
+    private async Task<Outcome<T>> WritePreparedAsync<T>(Write write)
+        where T : class
+    {
+        var revision = write.Request.Compaction.Revision;
+        if (revision > Root.Kv.CurrentRevision && await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false) is { Ok: false } failed)
+        {
+            return failed.Error;
+        }
+
+        var error = await _setup.Proposer.PrepareCompactionAsync(revision).ConfigureAwait(false);
+        return error == KvError.None ? await WriteWhenDueAsync<T>(Root, write).ConfigureAwait(false) : error;
+    }
+
+    private Task<Outcome<T>> WriteWhenDueAsync<T>(StoreRoot root, in Write write)
+        where T : class => NeedsTurn(root, write.Requester) ? WriteInTurnAsync<T>(root, write) : WriteWhenRoomAsync<T>(write, turn: null);
 
     private Task<Outcome<T>> WriteWhenRoomAsync<T>(in Write write, Turn? turn)
         where T : class

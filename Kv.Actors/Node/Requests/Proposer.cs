@@ -13,7 +13,7 @@ using Kv.Persistence.GarbageCollection;
 namespace Kv.Actors.Requests;
 
 /// <summary>Encodes requests and hands them to Raft: those that the request gate has admitted, and those of the node itself. Thread-safe.</summary>
-internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int maxRequestBytes, TimeProvider clock)
+internal sealed partial class Proposer(ProposalTable waiting, NodeStatus status, int maxRequestBytes, TimeProvider clock)
 {
     private readonly Lock _gate = new();
     private readonly RequestMemory _memory = new();
@@ -54,7 +54,9 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, int max
         where TResponse : class
     {
         ArgumentNullException.ThrowIfNull(request);
-        return ProposeAsync<TResponse>(request, new RequestHeader { Internal = true }, term);
+        return NeedsPreparation(request)
+            ? ProposeCompactionAsync<TResponse>(request, term)
+            : ProposeAsync<TResponse>(request, new RequestHeader { Internal = true }, term);
     }
 
     /// <summary>Replicates the node's own request, and retries it after each timeout.</summary>

@@ -163,6 +163,25 @@ public sealed class MvccRoot : IKvReader
         return newest;
     }
 
+    /// <summary>Finds the newest change in a range before a revision that is not compacted, and the newest of all; 0 for none. O(keys).</summary>
+    /// <param name="exceptPrefix">The keys that do not count.</param>
+    internal (long Before, long Newest) NewestChanges(KeyRange range, long revision, ReadOnlySpan<byte> exceptPrefix)
+    {
+        var (before, newest) = (0L, 0L);
+        var cursor = new KeyCursor(Tree, range);
+        while (cursor.MoveNext())
+        {
+            var last = KeySlot.Newest(cursor.Slot);
+            if (!last.Key.AsSpan().StartsWith(exceptPrefix))
+            {
+                newest = Math.Max(newest, last.ModRevision);
+                before = Math.Max(before, KeySlot.At(cursor.Slot, revision - 1, History)?.ModRevision ?? 0);
+            }
+        }
+
+        return (before, newest);
+    }
+
     /// <summary>Finds the version of the key before a change, which a watch sends as the previous key-value.</summary>
     /// <returns>Null if the key did not exist just before, or that was compacted.</returns>
     public KeyVersion? Previous(KeyVersion change)

@@ -1,3 +1,4 @@
+using Kv.Actors.Consumers;
 using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
@@ -13,11 +14,13 @@ internal sealed class ClientProjectionStore(KvClient client, IEventStore events)
         return entry is { LeaseId: not 0 } ? null : entry?.ModRevision ?? 0;
     }
 
-    public async Task<IProjectionLease> GrantAsync(TimeSpan ttl, CancellationToken cancel) =>
+    public async Task<IOwnerLease> GrantAsync(TimeSpan ttl, CancellationToken cancel) =>
         new Lease(client, await client.GrantLeaseAsync(ttl, cancel).ConfigureAwait(false));
 
-    private sealed class Lease(KvClient client, KvLease lease) : IProjectionLease
+    private sealed class Lease(KvClient client, KvLease lease) : IOwnerLease
     {
+        public long Id => lease.Id;
+
         public CancellationToken Lost => lease.Lost;
 
         public bool IsHeld => lease.IsHeld;

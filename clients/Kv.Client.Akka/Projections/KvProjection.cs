@@ -109,11 +109,7 @@ public sealed class KvProjection
         deadline.CancelAfter(timeout);
         try
         {
-            var last = await CallAsync(_projection.LastOffsetAsync(deadline.Token)).ConfigureAwait(false);
-            while (!await HasReachedAsync(last, deadline.Token).ConfigureAwait(false))
-            {
-                await Task.Delay(_pollInterval, deadline.Token).ConfigureAwait(false);
-            }
+            await CallAsync(WaitAsync(deadline.Token)).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -133,9 +129,27 @@ public sealed class KvProjection
         }
     }
 
-    private async Task<bool> HasReachedAsync(long offset, CancellationToken cancel)
+    /// <summary>Waits for the highest version, which may have another tag than this process's.</summary>
+    private async Task<long> WaitAsync(CancellationToken cancel)
     {
-        var (found, _) = await CallAsync(_projection.Patient.GetAsync([_projection.Keys.Offset], cancel)).ConfigureAwait(false);
-        return _projection.Keys.DecodeOffset(found[0]) >= offset;
+        var tag = _projection.Options.Tag;
+        var last = await _projection.LastOffsetAsync(tag, cancel).ConfigureAwait(false);
+        while (true)
+        {
+            var state = await ProjectionState.ReadAsync(_projection, _projection.Patient, cancel).ConfigureAwait(false);
+            if (state.NewestTag != tag)
+            {
+                tag = state.NewestTag;
+                last = await _projection.LastOffsetAsync(tag, cancel).ConfigureAwait(false);
+            }
+
+            var reached = state.IsSuperseded ? state.Position : _projection.Keys.DecodeOffset(state.Offset);
+            if (reached >= last)
+            {
+                return last;
+            }
+
+            await Task.Delay(_pollInterval, cancel).ConfigureAwait(false);
+        }
     }
 }

@@ -22,6 +22,7 @@ public sealed record KvProjectionOptions
     public string? Tag { get; init; }
 
     /// <summary>The version of the handler, from 1. The first process with a higher version rebuilds the read model, and lower versions stop.</summary>
+    /// <remarks>If events of its tag were deleted, the lower version keeps running until an operator accepts the loss. The health check says how.</remarks>
     public int Version { get; init; } = 1;
 
     /// <summary>The path of the journal's queries.</summary>

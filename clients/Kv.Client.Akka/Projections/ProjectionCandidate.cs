@@ -25,11 +25,11 @@ internal sealed class ProjectionCandidate(ProjectionDefinition projection, strin
 
     private string? Failure => _owner?.Problem ?? _storeProblem ?? _publishedProblem;
 
-    /// <summary>The projection's offset if it makes no progress; otherwise null.</summary>
+    /// <summary>The projection's offset if it may make no progress; otherwise null. An owner without an event may have a reader that hangs.</summary>
     private long? StalledAt => _state switch
     {
         null => null,
-        { HasOwner: true, Position: not null } when Failure is null => null,
+        { HasOwner: true, Position: not null } when Failure is null && _owner is not { Timestamp: null } => null,
         var state => state.Position ?? 0,
     };
 
@@ -83,15 +83,28 @@ internal sealed class ProjectionCandidate(ProjectionDefinition projection, strin
 
     private async Task PollAsync(CancellationToken cancel)
     {
+        var wasRefused = _state?.RefusedRebuild is not null;
         var state = _state = await ProjectionState.ReadAsync(projection, projection.Store.Events, cancel).ConfigureAwait(false);
-        if (state.NeedsRegistration)
+        if (state.RefusedRebuild is { } refusal && !wasRefused)
         {
-            await projection.Store.Events.CommitAsync([projection.Keys.Register(state.Registration)]).ConfigureAwait(false);
+            projection.Log.Error("The projection {0} cannot run on this node: {1}", projection.Options.Name, refusal);
         }
 
+        if (state.NeedsRegistration)
+        {
+            var registration = projection.Keys.Register(state.Registration);
+            if (state.Offset is not null && !state.IsLossAccepted)       // a removal just now must not end the lower version
+            {
+                registration.Conditions.Add((projection.Keys.DeletedTag, state.LastRemoval));
+            }
+
+            await projection.Store.Events.CommitAsync([registration]).ConfigureAwait(false);
+        }
+
+        var mayRun = state is { IsSuperseded: false, RefusedRebuild: null };
         if (_owner is { } owner)
         {
-            var isStillOwner = !state.IsSuperseded && await owner.CheckAsync(cancel).ConfigureAwait(false);
+            var isStillOwner = mayRun && await owner.CheckAsync(cancel).ConfigureAwait(false);
             if (isStillOwner)
             {
                 return;
@@ -106,7 +119,7 @@ internal sealed class ProjectionCandidate(ProjectionDefinition projection, strin
         }
 
         _publishedProblem = state is { IsSuperseded: true, HasOwner: false } ? null : state.Failure;
-        if (!state.IsSuperseded && await projection.Store.FindUnownedAsync(projection.Keys.Owner, cancel).ConfigureAwait(false) is { } revision)
+        if (mayRun && await projection.Store.FindUnownedAsync(projection.Keys.Owner, cancel).ConfigureAwait(false) is { } revision)
         {
             await CampaignAsync(revision, cancel).ConfigureAwait(false);
         }

@@ -28,10 +28,10 @@ internal sealed record ProjectionDefinition(
     /// <summary>Reads the stored events after an offset.</summary>
     public IAsyncEnumerable<StoredEvent> Read(long after) => Query(Patient, after, isLive: false);
 
-    /// <summary>Returns the offset of the newest event; 0 if there is none.</summary>
-    public async Task<long> LastOffsetAsync(CancellationToken cancel)
+    /// <summary>Returns the offset of the newest event with a tag, or of all events for null; 0 if there is none.</summary>
+    public async Task<long> LastOffsetAsync(string? tag, CancellationToken cancel)
     {
-        var last = Options.Tag is { } tag
+        var last = tag is not null
             ? new EventReader(Patient, Journal.Keys).LastByTagAsync(tag, 1, isLive: false, cancel)
             : new AllEventsReader(Patient, Journal.Keys, new OrderSizes()).ReadLastAsync(1, isLive: false, cancel);
         return await last.Select(static one => one.Offset).LastOrDefaultAsync(cancel).ConfigureAwait(false);

@@ -10,6 +10,7 @@ namespace Kv.Client.Akka;
 ///  akka/projections/NAME/owner          the process that runs it, and a random id  with that process's lease
 ///  akka/projections/NAME/failure        why it makes no progress, for all nodes' health checks
 ///  akka/projections/NAME/incomplete     present if events were deleted before it was built
+///  akka/projections/NAME/accept-loss    a version that may clear the model although it cannot rebuild it; written by an operator
 ///  akka/read-models/NAME/KEY            written by the handler
 /// </code></remarks>
 internal sealed class ProjectionKeys(EventKeys keys, KvProjectionOptions options)
@@ -23,6 +24,11 @@ internal sealed class ProjectionKeys(EventKeys keys, KvProjectionOptions options
     public byte[] Failure { get; } = [.. keys.ProjectionOf(options.Name), .. "failure"u8];
 
     public byte[] Incomplete { get; } = [.. keys.ProjectionOf(options.Name), .. "incomplete"u8];
+
+    public byte[] AcceptLoss { get; } = [.. keys.ProjectionOf(options.Name), .. "accept-loss"u8];
+
+    /// <summary>The key that exists if an event for this version was removed.</summary>
+    public byte[] DeletedTag { get; } = keys.DeletedTag(options.Tag);
 
     /// <summary>The prefix of the read model.</summary>
     public byte[] Model { get; } = keys.ReadModelOf(options.Name);

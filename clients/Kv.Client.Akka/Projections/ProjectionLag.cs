@@ -4,7 +4,7 @@ using System.Diagnostics.Metrics;
 namespace Kv.Client.Akka;
 
 /// <summary>Reports the age of the oldest event that waits for a projection.</summary>
-/// <remarks>The owner knows the event that it handles. While the projection is stalled, every process looks the event up.</remarks>
+/// <remarks>The owner knows the event that it handles. While it has none, it looks the event up; while the projection is stalled, all do.</remarks>
 internal sealed class ProjectionLag : IDisposable
 {
     private static readonly ConcurrentDictionary<ProjectionLag, bool> _all = new();

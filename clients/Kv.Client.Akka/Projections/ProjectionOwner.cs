@@ -1,5 +1,6 @@
 using System.Text;
 using Akka.Event;
+using Kv.Actors.Consumers;
 using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
@@ -7,7 +8,7 @@ namespace Kv.Client.Akka;
 /// <summary>Runs a projection while this process has its owner key: restarts failed runs with back-off, and publishes their failures.</summary>
 /// <param name="identity">This process's value of the owner key.</param>
 /// <param name="lastProblem">The failure of the previous owner. It is reported until this one makes progress.</param>
-internal sealed class ProjectionOwner(ProjectionDefinition projection, IProjectionLease lease, byte[] identity, string? lastProblem) : IAsyncDisposable
+internal sealed class ProjectionOwner(ProjectionDefinition projection, IOwnerLease lease, byte[] identity, string? lastProblem) : IAsyncDisposable
 {
     /// <summary>After this many failures in a row another process may try, because the cause may be this one's permissions, network or version.</summary>
     private const int MaxFailures = 5;

@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using Akka.Event;
 using Akka.Persistence.Query;
+using Kv.Actors.Consumers;
 using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
 
 /// <summary>Handles events from the stored offset on, until something fails. The next run reads all of its state from the store again.</summary>
-internal sealed class ProjectionRun(ProjectionDefinition projection, ProjectionProgress progress, IProjectionLease lease, ProjectionWriter writer)
+internal sealed class ProjectionRun(ProjectionDefinition projection, ProjectionProgress progress, IOwnerLease lease, ProjectionWriter writer)
 {
     /// <summary>Limits the work of a slow handler that is repeated after a crash.</summary>
     private static readonly TimeSpan _maxUncommittedTime = TimeSpan.FromMilliseconds(250);
@@ -79,7 +80,7 @@ internal sealed class ProjectionRun(ProjectionDefinition projection, ProjectionP
     private async Task HandleAsync(StoredEvent[] events, CancellationToken cancel)
     {
         cancel.ThrowIfCancellationRequested();
-        lease.ThrowIfLost();
+        ProjectionFencedException.ThrowIfLost(lease);
         progress.Handling(events[0]);
         List<EventEnvelope>? envelopes = null;
         try

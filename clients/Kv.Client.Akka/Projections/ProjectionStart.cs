@@ -1,11 +1,12 @@
 using Akka.Event;
+using Kv.Actors.Consumers;
 using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
 
 /// <summary>Finds the offset at which a run begins, and starts the projection over if there is none.</summary>
 /// <remarks>An offset in the application's database decides. The store has a copy, which tells the journal which events are still needed.</remarks>
-internal sealed class ProjectionStart(ProjectionDefinition projection, ProjectionProgress progress, IProjectionLease lease, ProjectionWriter writer)
+internal sealed class ProjectionStart(ProjectionDefinition projection, ProjectionProgress progress, IOwnerLease lease, ProjectionWriter writer)
 {
     private readonly ProjectionKeys _keys = projection.Keys;
     private readonly KvProjectionOptions _options = projection.Options;
@@ -15,7 +16,7 @@ internal sealed class ProjectionStart(ProjectionDefinition projection, Projectio
     {
         var state = await ProjectionState.ReadAsync(projection, projection.Patient, cancel).ConfigureAwait(false);
         writer.OffsetRevision = state.Offset?.ModRevision ?? 0;
-        if (state.IsSuperseded)
+        if (state.IsSuperseded || state.RefusedRebuild is not null)
         {
             throw new ProjectionFencedException();
         }
@@ -80,7 +81,7 @@ internal sealed class ProjectionStart(ProjectionDefinition projection, Projectio
         var model = projection.OpenModel();
         if (_options.OnReset is { } reset)
         {
-            lease.ThrowIfLost();
+            ProjectionFencedException.ThrowIfLost(lease);
             progress.Calling(nameof(_options.OnReset));
             var context = projection.CreateContext(model, cancel);
             await reset(context).ConfigureAwait(false);
@@ -94,6 +95,11 @@ internal sealed class ProjectionStart(ProjectionDefinition projection, Projectio
 
         var first = new EventStoreWrite();
         model.MoveTo(first);
+        if (state.IsLossAccepted)
+        {
+            first.Deletes.AddRange([(_keys.AcceptLoss, null), (_keys.Incomplete, null)]);
+        }
+
         await writer.MoveAsync(0, first, cancel).ConfigureAwait(false);
         progress.Committed(0);
     }
@@ -101,7 +107,7 @@ internal sealed class ProjectionStart(ProjectionDefinition projection, Projectio
     /// <summary>Commits an earlier offset, and marks the projection as incomplete if events after it may have been removed.</summary>
     private async Task MoveBackAsync(long? offset, EventStoreWrite write, CancellationToken cancel)
     {
-        var deletedTag = projection.Journal.Keys.DeletedTag(_options.Tag);
+        var deletedTag = _keys.DeletedTag;
         var (found, _) = await projection.Patient.GetAsync([deletedTag], cancel).ConfigureAwait(false);
         var lastRemoval = found[0]?.ModRevision ?? 0;
         if (lastRemoval > EventPosition.RevisionOf(offset ?? 0))

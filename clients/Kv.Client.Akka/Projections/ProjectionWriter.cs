@@ -1,3 +1,4 @@
+using Kv.Actors.Consumers;
 using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
@@ -60,4 +61,14 @@ internal sealed class ProjectionWriter(ProjectionDefinition projection, byte[] o
 }
 
 /// <summary>Ends a run whose state is outdated: another process owns the projection, it was reset, or the answer to a commit was lost.</summary>
-internal sealed class ProjectionFencedException() : Exception("The owner or the offset of the projection has changed.");
+internal sealed class ProjectionFencedException() : Exception("The owner or the offset of the projection has changed.")
+{
+    /// <summary>Call it before the application's code, whose effects the store cannot fence.</summary>
+    public static void ThrowIfLost(IOwnerLease lease)
+    {
+        if (!lease.IsHeld)
+        {
+            throw new ProjectionFencedException();
+        }
+    }
+}

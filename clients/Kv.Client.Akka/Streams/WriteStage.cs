@@ -64,6 +64,14 @@ internal sealed class WriteStage<T> : GraphStage<FlowShape<T, KvWritten<T>>>
             SetHandlers(stage.Shape.Inlet, stage.Shape.Outlet, this);
         }
 
+        public override void PreStart()
+        {
+            if (Materializer is ActorMaterializer materializer)
+            {
+                SystemLogger.Attach(_stage._client, materializer.System);
+            }
+        }
+
         private Inlet<T> In => _stage.Shape.Inlet;
 
         private Outlet<KvWritten<T>> Out => _stage.Shape.Outlet;

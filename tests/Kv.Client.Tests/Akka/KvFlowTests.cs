@@ -30,9 +30,8 @@ public sealed class KvFlowTests(SharedServers servers) : IDisposable
         Assert.Equal(("999", (long)batches.Count), (offset.Value.ToString(), offset.Version));
     }
 
-    /// <summary>The first example of docs/guides/streams.md, with an offset that a compaction has passed.</summary>
     [Fact]
-    public async Task The_copy_of_the_guide_drops_keys_that_were_deleted_in_lost_history()
+    public async Task A_copy_with_a_checkpoint_drops_keys_that_were_deleted_in_lost_history()
     {
         await using var server = await KvServer.StartAsync();
         await using var kv = new KvClient(server.Url);

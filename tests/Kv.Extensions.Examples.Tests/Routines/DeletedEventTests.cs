@@ -34,6 +34,44 @@ public sealed class DeletedEventTests : ProjectionSpec
     }
 
     [Fact]
+    public async Task A_higher_version_keeps_a_model_that_it_cannot_rebuild_until_the_loss_is_accepted()
+    {
+        await using var old = await StartAsync(Sales);
+        await Orders.PersistAsync(old.System, "anna", "tea", "tea", "milk");
+        await Orders.DeleteAsync(old.System, "anna", 2);
+        await UntilCountAsync("akka/events/anna/", 1);
+
+        await using var updated = await StartAsync(Sales with { Version = 2 });
+        var report = await updated.HealthHasAsync(Check, "Version 2 cannot rebuild the read model");
+        await Orders.PersistAsync(old.System, "bert", "tea");
+        Assert.Equal("milk=1 tea=3", await SalesAsync(old.System));
+
+        await Store.PutAsync(report.Split(' ')[^2], report.Split(' ')[^1]);
+        Assert.Equal("milk=1 tea=1", await SalesAsync(updated.System));
+        await updated.HealthHasAsync(Check, "Healthy");
+        Assert.Null(await Store.GetAsync("akka/projections/sales/accept-loss"));
+    }
+
+    [Theory]
+    [InlineData("x")]
+    [InlineData("")]
+    public async Task An_undecodable_event_waits_for_its_projection_and_is_then_removed_with_its_tags(string value)
+    {
+        await RunOnceAsync(Sales);
+        await using var writer = await StartAsync();
+        await Orders.PersistAsync(writer.System, "anna", "damaged", "tea", "milk");
+        await Orders.DeleteAsync(writer.System, "anna", 2);
+        await Store.PutAsync("akka/events/anna/0000000000000001", value);
+
+        await using var node = await StartAsync(Sales with { ShouldSkip = static failure => failure.IsUnreadable });
+
+        Assert.Equal("milk=1 tea=1", await SalesAsync(node.System));
+        await UntilCountAsync("akka/events/anna/", 1);
+        await UntilCountAsync("akka/event-tags/", 1);
+        await UntilCountAsync("akka/held-events/", 0);
+    }
+
+    [Fact]
     public async Task An_abandoned_projection_is_reported_and_its_removal_frees_the_events()
     {
         await using var node = await StartAsync(Sales);

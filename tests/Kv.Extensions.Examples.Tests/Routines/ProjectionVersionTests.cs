@@ -29,6 +29,20 @@ public sealed class ProjectionVersionTests : ProjectionSpec
     }
 
     [Fact]
+    public async Task An_old_node_waits_for_a_higher_version_with_another_tag()
+    {
+        await using var old = await StartAsync(Sales with { Tag = "unused" });
+        await Orders.PersistAsync(old.System, "anna", "tea");
+        await SalesAsync(old.System);
+        await using var updated = await StartAsync(Sales with { Version = 2 });
+        await SalesAsync(updated.System);
+
+        await Orders.PersistAsync(old.System, "bert", "tea");
+
+        Assert.Equal("tea=2", await SalesAsync(old.System));
+    }
+
+    [Fact]
     public async Task A_changed_tag_is_reported_while_the_old_node_still_runs()
     {
         await using var old = await StartAsync(Sales);

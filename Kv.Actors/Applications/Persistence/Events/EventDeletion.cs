@@ -55,10 +55,11 @@ internal sealed class EventDeletion(RetryingEventStore store, EventKeys keys, st
         {
             var projections = await RegisteredProjections.ReadAsync(store, keys, cancel).ConfigureAwait(false);
             var write = new EventStoreWrite { Conditions = { (keys.ProjectionEpoch, projections.Epoch) } };
-            if (HolderOf(first, projections) is not { } holder)
+            var events = await FindTagsAsync(page, cancel).ConfigureAwait(false);
+            if (HolderOf(events[0], projections) is not { } holder)
             {
-                await RemoveAsync([.. page.TakeWhile(entry => HolderOf(entry, projections) is null)], write).ConfigureAwait(false);
-                query = query with { Limit = Math.Clamp(IEventStore.ReadBytes * 3 / 4 / page.Max(static entry => entry.Value.Length), 1, EventsAtOnce) };
+                await RemoveAsync([.. events.TakeWhile(one => HolderOf(one, projections) is null)], write).ConfigureAwait(false);
+                query = query with { Limit = Math.Clamp(IEventStore.ReadBytes * 3 / 4 / page.Max(static entry => 1 + entry.Value.Length), 1, EventsAtOnce) };
                 continue;
             }
 
@@ -77,23 +78,60 @@ internal sealed class EventDeletion(RetryingEventStore store, EventKeys keys, st
         return page.Entries is [var last] ? EventKeys.NumberOf(_events, last.Key.Span) : null;
     }
 
-    private static RegisteredProjection? HolderOf(EventStoreEntry entry, RegisteredProjections projections)
+    private static RegisteredProjection? HolderOf(TaggedEvent one, RegisteredProjections projections) =>
+        projections.All.Find(projection => projection.Needs(one.Entry.CreateRevision, one.Tags));
+
+    /// <summary>Finds the tags of events. For those that cannot be decoded, it reads the keys of the whole tag index.</summary>
+    private async Task<List<TaggedEvent>> FindTagsAsync(IReadOnlyList<EventStoreEntry> page, CancellationToken cancel)
     {
-        var tags = EventRecord.Decode(entry.Value, entry.Key.Span).Tags;
-        return projections.All.Find(projection => projection.Needs(entry.CreateRevision, tags));
+        List<TaggedEvent> events = [.. page.Select(static entry => new TaggedEvent(entry, [], []))];
+        var damaged = events.Where(one => !TryDecodeTags(one)).ToLookup(static one => one.Entry.CreateRevision);
+        if (damaged.Count == 0)
+        {
+            return events;
+        }
+
+        var index = store.PagesAsync(new EventStoreQuery(keys.TagRoot, EventKeys.After(keys.TagRoot)) { KeysOnly = true }, cancel);
+        await foreach (var tagged in index.SelectMany(static found => found.Page).ConfigureAwait(false))
+        {
+            foreach (var one in damaged[tagged.CreateRevision])
+            {
+                if (keys.TagIn(tagged.Key.Span, one.Entry.Key.Span) is { } tag)
+                {
+                    one.Tags.Add(tag);
+                    one.IndexKeys.Add(tagged.Key.ToArray());
+                }
+            }
+        }
+
+        return events;
+    }
+
+    private bool TryDecodeTags(TaggedEvent one)
+    {
+        try
+        {
+            var key = one.Entry.Key.ToArray();
+            var record = EventRecord.Decode(one.Entry.Value, key);
+            one.Tags.AddRange(record.Tags);
+            one.IndexKeys.AddRange(record.Tags.Select(tag => keys.Tagged(keys.TagOf(tag), record.Section, key)));
+            return true;
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Removes the oldest events, and records their tags, so that a later rebuild knows that it is incomplete.</summary>
-    private async Task RemoveAsync(List<EventStoreEntry> events, EventStoreWrite write)
+    private async Task RemoveAsync(List<TaggedEvent> events, EventStoreWrite write)
     {
         var tags = new HashSet<string?>(StringComparer.Ordinal) { null };
-        write.Deletes.Add((EventKeys.Numbers(_events).From, EventKeys.Next(events[^1].Key.Span)));
-        foreach (var entry in events)
+        write.Deletes.Add((EventKeys.Numbers(_events).From, EventKeys.Next(events[^1].Entry.Key.Span)));
+        foreach (var one in events)
         {
-            var key = entry.Key.ToArray();
-            var record = EventRecord.Decode(entry.Value, key);
-            write.Deletes.AddRange(record.Tags.Select(tag => (keys.Tagged(keys.TagOf(tag), record.Section, key), (byte[]?)null)));
-            tags.UnionWith(record.Tags);
+            write.Deletes.AddRange(one.IndexKeys.Select(static key => (key, (byte[]?)null)));
+            tags.UnionWith(one.Tags);
         }
 
         write.Puts.AddRange(tags.Select(tag => (keys.DeletedTag(tag), ReadOnlyMemory<byte>.Empty)));
@@ -122,4 +160,6 @@ internal sealed class EventDeletion(RetryingEventStore store, EventKeys keys, st
 
         return write.Puts.Count == 0 || (await commit(write).ConfigureAwait(false)).IsApplied;
     }
+
+    private sealed record TaggedEvent(EventStoreEntry Entry, List<string> Tags, List<byte[]> IndexKeys);
 }

@@ -123,6 +123,20 @@ internal sealed class EventKeys
     /// <summary>The key of an event in a tag's index: <c>TAG/SECTION/</c>, followed by the event's key relative to <see cref="EventRoot"/>.</summary>
     public byte[] Tagged(byte[] tag, long section, byte[] eventKey) => [.. Numbered(tag, section), (byte)'/', .. eventKey.AsSpan(EventRoot.Length)];
 
+    /// <summary>The tag under which a key of the tag index lists an event; null if it lists another.</summary>
+    public string? TagIn(ReadOnlySpan<byte> tagged, ReadOnlySpan<byte> eventKey)
+    {
+        var name = eventKey[EventRoot.Length..];
+        var prefixLength = tagged.Length - name.Length - Digits - 1;
+        if (prefixLength <= TagRoot.Length + 1 || !tagged.EndsWith(name))
+        {
+            return null;
+        }
+
+        var tag = Unescape(tagged[TagRoot.Length..(prefixLength - 1)]);
+        return IsName(tag) && tagged[..prefixLength].SequenceEqual(TagOf(tag)) ? tag : null;
+    }
+
     /// <summary>The key of the event that a tag index key refers to.</summary>
     public byte[] EventOf(byte[] tag, ReadOnlySpan<byte> tagged) => [.. EventRoot, .. tagged[(tag.Length + Digits + 1)..]];
 

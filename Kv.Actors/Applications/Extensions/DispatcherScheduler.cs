@@ -1,0 +1,13 @@
+using Akka.Dispatch;
+
+namespace Kv.Actors.Extensions;
+
+/// <summary>Runs tasks, and the code after their awaits, on a dispatcher.</summary>
+internal sealed class DispatcherScheduler(MessageDispatcher dispatcher) : TaskScheduler
+{
+    protected override void QueueTask(Task task) => dispatcher.Schedule(() => TryExecuteTask(task));
+
+    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => false;
+
+    protected override IEnumerable<Task>? GetScheduledTasks() => null;
+}

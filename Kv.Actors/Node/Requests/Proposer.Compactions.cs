@@ -1,0 +1,57 @@
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.State;
+using Kv.Persistence.Threading;
+
+namespace Kv.Actors.Requests;
+
+/// <content>Stores the consumers' <see cref="QuietRecords"/> before a compaction. Without consumers, a compaction is proposed at once.</content>
+internal sealed partial class Proposer
+{
+    /// <summary>Only another compaction at the same time makes an attempt fail.</summary>
+    private const int MaxRecordAttempts = 3;
+
+    public required PublishedState Published { get; init; }
+
+    public required BackgroundExecutor Executor { get; init; }
+
+    /// <summary>Whether a request must wait for <see cref="PrepareCompactionAsync"/>.</summary>
+    public bool NeedsPreparation(InternalRaftRequest request) => request.Compaction is not null && QuietRecords.HasConsumers(Published.Current.Kv);
+
+    /// <returns>None, or why the compaction should be tried again later. A full store refuses the records, and is compacted without them.</returns>
+    public async Task<KvError> PrepareCompactionAsync(long revision)
+    {
+        for (var attempt = 0; attempt < MaxRecordAttempts; attempt++)
+        {
+            var root = Published.Current;
+            var txn = await Executor.Run("quiet revisions", () => QuietRecords.Before(root.Kv, root.Auth, revision), CancellationToken.None)
+                .ConfigureAwait(false);
+            if (txn is null)
+            {
+                break;
+            }
+
+            var stored = await ProposeOwnAsync<TxnResponse>(new InternalRaftRequest { Txn = txn }).ConfigureAwait(false);
+            if (stored.Error is KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost or KvError.LeaderChanged
+                or KvError.DeadlineExceeded or KvError.NoLeader or KvError.ProposalDropped or KvError.RequestTooManyRequests)
+            {
+                return stored.Error;
+            }
+
+            if (!stored.Ok || stored.Value.Succeeded)
+            {
+                break;
+            }
+        }
+
+        return KvError.None;
+    }
+
+    private async Task<Outcome<TResponse>> ProposeCompactionAsync<TResponse>(InternalRaftRequest request, ulong term)
+        where TResponse : class
+    {
+        var error = await PrepareCompactionAsync(request.Compaction.Revision).ConfigureAwait(false);
+        return error == KvError.None ? await ProposeAsync<TResponse>(request, new RequestHeader { Internal = true }, term).ConfigureAwait(false) : error;
+    }
+}

@@ -1,0 +1,84 @@
+using Google.Protobuf;
+using Kv.Actors.Auth;
+using Kv.Actors.Consumers;
+using Kv.Actors.Events;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Protos.Etcdserverpb;
+
+namespace Kv.Actors.Requests;
+
+/// <summary>Computes the <see cref="QuietRevisions"/> that must be stored before a compaction. Afterwards, nothing shows that a range had no change.</summary>
+internal static class QuietRecords
+{
+    /// <summary>Keeps the work and the transaction small. Further consumers store their position themselves, as they do with etcd.</summary>
+    public const int MaxConsumers = 1000;
+
+    private static readonly KeyRange _allKeys = KeyRange.Prefix(ConsumerKeys.Prefix.ToArray());
+
+    /// <summary>Whether a state may have consumers. O(log n).</summary>
+    public static bool HasConsumers(MvccRoot root) => !root.IsPartial && root.Count(_allKeys) > 0;
+
+    /// <summary>Returns the transaction that stores them; null if the compaction would pass no consumer. O(keys in the consumers' ranges).</summary>
+    /// <remarks>It writes all records if it writes one. Otherwise each record would outdate another, and periodic compactions would never end.</remarks>
+    public static TxnRequest? Before(MvccRoot kv, AuthState auth, long compaction)
+    {
+        if (kv.IsPartial || compaction <= kv.CompactRevision || compaction > kv.CurrentRevision)
+        {
+            return null;
+        }
+
+        var txn = new TxnRequest();
+        var isNeeded = false;
+        foreach (var consumer in FindConsumers(kv).Where(consumer => IsHarmless(auth, consumer)))
+        {
+            var stored = kv.Get(consumer.Keys.Quiet);
+            var known = QuietRevisions.TryDecode(stored is null ? null : EntryOf(stored), consumer.CreatedAt);
+            var quiet = Extend(kv, consumer, known, compaction);
+            isNeeded |= consumer.Next < compaction && !(known?.Next >= compaction);
+            var key = ByteString.CopyFrom(consumer.Keys.Quiet);
+            txn.Compare.Add(new Compare { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = stored?.ModRevision ?? 0 });
+            txn.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = key, Value = ByteString.CopyFrom(quiet.Encode()) } });
+        }
+
+        return isNeeded ? txn : null;
+    }
+
+    private static QuietRevisions Extend(MvccRoot kv, StoredConsumer consumer, QuietRevisions? known, long compaction)
+    {
+        // Of the revisions that are compacted already, only an earlier record that reaches the history knows anything.
+        var knownFrom = known?.Next >= kv.CompactRevision ? Math.Min(known.From, kv.CompactRevision) : kv.CompactRevision;
+        var (before, newest) = kv.NewestChanges(consumer.Range, compaction, ConsumerKeys.Prefix);
+        return new QuietRevisions(consumer.CreatedAt, Math.Max(knownFrom, before + 1), newest < compaction ? kv.CurrentRevision + 1 : compaction);
+    }
+
+    /// <summary>Whether the record tells nobody of a range that they may not read. A user can write any range into a position.</summary>
+    private static bool IsHarmless(AuthState auth, StoredConsumer consumer) => !auth.IsEnabled || auth.Users.Keys.All(user =>
+        auth.FindAccess(user, out var access) == KvError.None
+        && (!access.CanRead(consumer.Keys.Quiet) || access.CanRead(consumer.Range.Key, consumer.Range.End)));
+
+    private static IEnumerable<StoredConsumer> FindConsumers(MvccRoot kv) =>
+        kv.LiveAt(_allKeys, kv.CurrentRevision).Select(TryRead).OfType<StoredConsumer>().Take(MaxConsumers);
+
+    private static StoredConsumer? TryRead(KeyVersion version)
+    {
+        if (ConsumerKeys.OfPosition(version.Key) is not { } keys)
+        {
+            return null;
+        }
+
+        try
+        {
+            var (range, position) = ConsumerPosition.Decode(EntryOf(version));
+            return new StoredConsumer(keys, new KeyRange(range.Start, range.End), position.Next, version.CreateRevision);
+        }
+        catch (InvalidDataException)
+        {
+            return null;                                       // the consumer reports it
+        }
+    }
+
+    private static EventStoreEntry EntryOf(KeyVersion version) => new(version.Key, version.ReadValue(), version.ModRevision, version.CreateRevision);
+
+    private sealed record StoredConsumer(ConsumerKeys Keys, KeyRange Range, long Next, long CreatedAt);
+}
