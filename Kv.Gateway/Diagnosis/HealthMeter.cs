@@ -1,4 +1,5 @@
 using System.Net;
+using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Kv.Actors.Overload;
 using Kv.Actors.Settings;
@@ -92,6 +93,7 @@ internal sealed class HealthMeter
         health.MissingFile = _missingFile.Last?.Path ?? "";
         health.IsFileDenied = _missingFile.Last?.IsDenied == true;
         health.LateTickSeconds = node.Status.TickDelays.LateSeconds(MonotonicTime.Now(_context.Clock));
+        health.Extensions.Add(node.ExtensionServices.Problems.Select(FiguresOf));
         health.LostValuesEnd = node.LostValuesEnd;
         health.WriteOverload = FiguresOf(node.Gate.WriteOverload);
         health.ReadOverload = FiguresOf(node.Gate.ReadOverload);
@@ -106,6 +108,14 @@ internal sealed class HealthMeter
     private static IEnumerable<PortFigures> PortsOf(IEnumerable<KvUrl> urls, TlsSettings tls, bool isPeer) => urls
         .Where(static url => !url.IsUnix && url.Host != "localhost" && !IPAddress.IsLoopback(url.Address ?? IPAddress.Any))
         .Select(url => new PortFigures { Url = $"{url}", IsPeer = isPeer, HasTls = url.IsTls, NeedsCertificate = tls.IsMutual });
+
+    private static ExtensionFigures FiguresOf(ExtensionProblem problem) => new()
+    {
+        Name = problem.Name,
+        Failures = problem.Failures,
+        Error = UrlSecrets.Remove(problem.Error),
+        StuckSeconds = problem.StuckFor.TotalSeconds,
+    };
 
     private OverloadFigures? FiguresOf(OverloadReport? report) => report is null ? null : new OverloadFigures
     {

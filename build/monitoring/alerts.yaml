@@ -213,3 +213,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log"
           description: Its log has the reason. Changes are still applied, but not recorded.
+      - alert: KvExtensionFailing
+        expr: increase(kvactors_extension_failures_total[5m]) > 2.5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The extension {{ $labels.extension }} keeps failing on {{ $labels.instance }}"
+          description: The member restarts it, and keeps serving clients. "kvactors status" and the log have the error.
+      - alert: KvExtensionStuck
+        expr: kvactors_extension_stuck_seconds > 60
+        labels: { severity: warning }
+        annotations:
+          summary: "The extension {{ $labels.extension }} is stuck on {{ $labels.instance }}"
+          description: A handler waits or blocks, and later changes wait for it. Check the systems that it calls.

@@ -270,6 +270,27 @@ public sealed partial class MetricsAlertTests : IDisposable
     }
 
     [InteropFact("promtool")]
+    public async Task Alerts_name_an_extension_that_keeps_failing_or_is_stuck_and_not_one_that_failed_once()
+    {
+        await TestRulesAsync("""
+            rule_files: [alerts.yaml]
+            tests:
+              - interval: 1m
+                input_series:
+                  - { series: 'kvactors_extension_failures_total{extension="Failing"}', values: 6+1x10 }
+                  - { series: 'kvactors_extension_failures_total{extension="Once"}', values: 0x6 1x3 }
+                  - { series: 'kvactors_extension_stuck_seconds{extension="Stuck"}', values: 0+60x10 }
+                  - { series: 'kvactors_extension_stuck_seconds{extension="Slow"}', values: 20x10 }
+                promql_expr_test:
+                  - expr: count by (alertname, extension) (ALERTS{alertstate="firing"})
+                    eval_time: 10m
+                    exp_samples:
+                      - { labels: '{alertname="KvExtensionFailing", extension="Failing"}', value: 1 }
+                      - { labels: '{alertname="KvExtensionStuck", extension="Stuck"}', value: 1 }
+            """);
+    }
+
+    [InteropFact("promtool")]
     public async Task The_alert_for_a_certificate_of_one_day_waits_for_the_last_fifth_of_that_day()
     {
         await TestRulesAsync("""

@@ -22,6 +22,7 @@ internal static class FindingRules
             .. SettingRules.Find(cluster),
             .. SecurityRules.Find(cluster),
             .. ClientRules.Find(cluster),
+            .. ExtensionRules.Find(cluster),
             .. MetricRules.Find(cluster),
             .. cluster.IsTakingOver ? [_takeover] : BackupRules.Find(cluster),
         ];

@@ -48,6 +48,8 @@ public sealed partial class FindingRulesTests
         ["KvContinuousBackupGap"] = ("continuous-backup-gap", WithMetricOf("KvContinuousBackupGap")),
         ["KvContinuousBackupOfOtherHistory"] = ("continuous-backup-other-history", WithMetricOf("KvContinuousBackupOfOtherHistory")),
         ["KvAuditLost"] = ("audit-lost", WithMetricOf("KvAuditLost")),
+        ["KvExtensionFailing"] = ("extension-failing", With(new() { Extensions = { new ExtensionFigures { Name = "Audit", Failures = 3 } } })),
+        ["KvExtensionStuck"] = ("extension-stuck", With(new() { Extensions = { new ExtensionFigures { Name = "Audit", StuckSeconds = 61 } } })),
 
         ["healthy"] = ("", Using("quota", 80)),
         ["alone"] = ("", Of(Leader())),

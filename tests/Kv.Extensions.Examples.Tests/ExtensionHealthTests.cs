@@ -1,0 +1,63 @@
+using Akka.Actor;
+using Kv.Actors.Extensions;
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+using Kv.Simulation.Extensions;
+using Kv.Testing;
+using Xunit;
+
+namespace Kv.Extensions.Examples.Tests;
+
+/// <summary>Tests in virtual time how long an extension is reported as stuck.</summary>
+public sealed class ExtensionHealthTests() : KvExtensionTest(SettingsFor(typeof(HungConsumer), typeof(HungSubscriber), typeof(Idle)))
+{
+    internal static string SettingsFor(params Type[] extensions) =>
+        $"kv.extensions = [{string.Join(", ", extensions.Select(static type => $"\"{type.FullName}, {type.Assembly.GetName().Name}\""))}]";
+
+    [Fact]
+    public async Task A_handler_that_never_returns_is_stuck_and_lags_and_an_idle_extension_still_gets_its_receive_timeout()
+    {
+        var kv = await StartNodeAsync();
+        await kv.CommitAsync(new KvTxn().Put("in/a", ""));
+
+        await Eventually.HoldsAsync(() =>
+        {
+            Advance(TimeSpan.FromSeconds(1));
+            return Metric("extension_stuck_seconds", nameof(HungConsumer)) > 60 && Metric("extension_stuck_seconds", nameof(HungSubscriber)) > 60;
+        });
+
+        Assert.InRange(Metric("extension_stuck_seconds", nameof(Idle)), 0, 30);
+        Assert.True(Metric("consumer_lag_revisions", "hung") > 0);
+        Assert.NotNull(kv.State.Get("timed-out"));
+    }
+
+    private double Metric(string name, string label)
+    {
+        var lines = Actors.Metrics.MetricsText.Write(KvNode.Of(Sys).Metrics.Registry).Split('\n');
+        var found = lines.SingleOrDefault(line => line.StartsWith($"kvactors_{name}{{", StringComparison.Ordinal) && line.Contains($"\"{label}\""));
+        return found is null ? 0 : double.Parse(found.Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture);
+    }
+
+    public sealed class HungConsumer : ReceiveActor
+    {
+        public HungConsumer(KvContext kv) => kv.Consume("hung", KeyRange.Prefix("in/"), static (_, _) => new TaskCompletionSource().Task);
+    }
+
+    public sealed class HungSubscriber : ReceiveActor
+    {
+        public HungSubscriber(KvContext kv)
+        {
+            ReceiveAsync<KvChanges>(static _ => new TaskCompletionSource().Task);
+            kv.Subscribe(Self, KeyRange.Prefix("in/"), from: 1);
+        }
+    }
+
+    public sealed class Idle : ReceiveActor
+    {
+        public Idle(KvContext kv)
+        {
+            SetReceiveTimeout(TimeSpan.FromSeconds(20));
+            Receive<ReceiveTimeout>(timeout => { _ = kv.CommitAsync(new KvTxn().Put("timed-out", "")); });
+        }
+    }
+}
