@@ -134,7 +134,7 @@ internal sealed class SimWorld
     public string UserHocon { get; init; } = "";
 
     /// <summary>Receives the events that the members log; null if nothing does.</summary>
-    public Action<Akka.Event.LogEvent>? Logged { get; init; }
+    public Action<SimMachine, Akka.Event.LogEvent>? Logged { get; init; }
 
     /// <summary>Whether a response is delivered to a watcher's client. A planted fault drops a response.</summary>
     public Func<WatchResponse, bool> Passes { get; set; } = static _ => true;

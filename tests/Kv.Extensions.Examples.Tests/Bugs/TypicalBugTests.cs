@@ -42,6 +42,35 @@ public sealed class TypicalBugTests
         "the invariant does not hold");
 
     [Fact]
+    public void A_write_that_is_not_awaited() => Check<NotAwaited>(_scenario, "FAULT this write is lost");
+
+    [Fact]
+    public void A_retry_that_gives_up() => Check<GivesUp>(_scenario, "FAULT this write is lost");
+
+    [Fact]
+    public void Two_transactions_instead_of_one_with_a_report_that_has_the_guilty_write()
+    {
+        var report = Assert.Throws<ViolationException>(static () => KvSimulation.Run<TwoSteps>(_scenario)).Message;
+
+        var keys = report.Split("The keys at revision")[1].Split("\n\n")[0];
+        var lost = Enumerable.Range(0, Inputs).Select(static i => $"in/{i:D2}").First(job => !keys.Contains($"out/{job}", StringComparison.Ordinal));
+        Assert.Contains($"taken/{lost} = ", keys, StringComparison.Ordinal);
+        Assert.Contains($"CLIENT if {lost} is missing", report, StringComparison.Ordinal);
+        Assert.Matches($@"put (taken|out)/{lost} [^\n]*\n([^\n]*CLIENT[^\n]*\n)?[^\n]*FAULT", report);
+        Assert.Matches("n. extension TwoSteps failed(?s).*started extension TwoSteps", report);
+        KvSimulation.Run<TwoSteps>(_scenario with { Hocon = "fixed = true" });
+    }
+
+    [Fact]
+    public void The_readme_s_test_fails_for_an_audit_trail_that_writes_outside_the_consumer_s_transaction() =>
+        Assert.Throws<ViolationException>(static () => KvSimulation.Run<CarelessAuditTrail>(new KvScenario
+        {
+            Clients = static members => members.CommitEachSecondAsync(20, static i => new KvTxn().Put("config/color", $"shade {i}")),
+            Eventually = static state => state.Count(Actors.Model.KeyRange.Prefix("audit/")) == state.Get("config/color")?.Version,
+            Compacts = false,
+        }));
+
+    [Fact]
     public void The_invariant_sees_every_revision_as_it_was()
     {
         var revisions = new List<long>();
@@ -98,6 +127,14 @@ public sealed class TypicalBugTests
         Assert.Matches(@"seed (\d+): .*\nTo replay it, set Seeds = \[\1\]", found.Message);
         Assert.Matches($"(?s){expected}", found.Message);
         KvSimulation.Run<TExtension>(scenario with { Hocon = "fixed = true" });
+    }
+
+    public sealed class CarelessAuditTrail : Akka.Actor.ReceiveActor
+    {
+        public CarelessAuditTrail(KvContext kv) => kv.Consume("audit", Actors.Model.KeyRange.Prefix("config/"), (change, context) =>
+        {
+            _ = kv.CommitAsync(new KvTxn().Put($"audit/{change.Revision}", ""));
+        });
     }
 
     [RunsOnLeader]

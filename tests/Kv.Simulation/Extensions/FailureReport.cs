@@ -2,12 +2,13 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using Kv.Actors.Consumers;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 
 namespace Kv.Simulation.Extensions;
 
-/// <summary>Writes the message of a failed scenario: the extension's first own error, the unmet expectation, and the last events, in this order.</summary>
+/// <summary>Writes the message of a failed scenario: the extension's first own error, the unmet expectation, the keys and the history.</summary>
 internal sealed class FailureReport : IDisposable
 {
     private const int TraceLines = 60;
@@ -15,6 +16,10 @@ internal sealed class FailureReport : IDisposable
 
     private const string ClusterAdvice = "Simulated members form no Akka cluster. "
         + "Test sharding, singletons and publish/subscribe with KvTestCluster from the package Kv.Client.Testing.";
+
+    private const string GapAdvice = "The scenario compacts changes before they are read. If the consumer should stop then, set Compacts = false.";
+
+    private static readonly string[] _expectedWarnings = ["reads changes too slowly", "lists its range again", "and keeps trying"];
 
     private readonly StringWriter _events = new(CultureInfo.InvariantCulture);
     private string? _cause;
@@ -36,13 +41,18 @@ internal sealed class FailureReport : IDisposable
         if (logged.Cause is null)
         {
             var message = $"{logged.Message}";
-            _cause = message.Contains("reads changes too slowly", StringComparison.Ordinal) ? null : message;
+            _cause = _expectedWarnings.Any(part => message.Contains(part, StringComparison.Ordinal)) ? null : message;
         }
         else if (!Chain(logged.Cause).Any(IsCausedByFaults))
         {
             var root = logged.Cause.GetBaseException();
             var stack = (root.StackTrace ?? "").Split('\n').Take(StackLines);
-            var advice = NeedsCluster(root) ? [ClusterAdvice] : Array.Empty<string>();
+            var advice = root switch
+            {
+                ConsumerException { IsGap: true } => [GapAdvice],
+                _ when NeedsCluster(root) => [ClusterAdvice],
+                _ => Array.Empty<string>(),
+            };
             _cause = string.Join('\n', [$"{root.GetType().Name}: {root.Message}", .. advice, .. stack, $"Logged as: {logged.Message}"]);
         }
     }
@@ -58,7 +68,7 @@ internal sealed class FailureReport : IDisposable
         var cause = _cause is null ? "" : $"{_cause}\n\n";
         var lastEvents = string.Join('\n', _events.ToString().Split('\n').TakeLast(TraceLines));
         var log = history.HasWrites ? "" : $"\n\nThe extension has written nothing. The last events:\n{lastEvents}";
-        return $"{cause}{violation}\n\nThe last faults, and the extension's last writes:\n{history}{log}";
+        return $"{cause}{violation}\n\n{history.FinalKeys}\n\nThe faults, restarts and writes:\n{history}{log}";
     }
 
     /// <inheritdoc/>

@@ -14,15 +14,16 @@ public sealed class KvSimulation
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(7);
 
     private readonly SimCaller _caller;
+    private readonly ExtensionHistory _history;
 
-    internal KvSimulation(SimCaller caller) => _caller = caller;
+    internal KvSimulation(SimCaller caller, ExtensionHistory history) => (_caller, _history) = (caller, history);
 
     /// <summary>Simulated time since the beginning.</summary>
     public TimeSpan Now => new(_caller.World.Timeline.Now);
 
     /// <summary>Runs an extension under faults, once for each seed. It needs no test framework.</summary>
     /// <typeparam name="TExtension">The actor class.</typeparam>
-    /// <exception cref="ViolationException">A condition was not met. The message has the seed, the faults and the extension's last writes.</exception>
+    /// <exception cref="ViolationException">A condition was not met. The message has the seed, the faults, the writes and the final keys.</exception>
     /// <exception cref="ArgumentException">The scenario has no seed or no condition.</exception>
     public static void Run<TExtension>(KvScenario scenario)
         where TExtension : ActorBase
@@ -45,6 +46,20 @@ public sealed class KvSimulation
     /// <summary>Waits in simulated time. Await only this class's methods; any other await would leave the simulation's thread.</summary>
     public Task DelayAsync(TimeSpan span) => _caller.Sleep(span);
 
+    /// <summary>Commits transactions one after another, a second apart, so that they meet many faults.</summary>
+    /// <param name="count">The number of transactions.</param>
+    /// <param name="create">Creates each from its number, counted from 0.</param>
+    /// <inheritdoc cref="CommitAsync" path="/exception"/>
+    public async Task CommitEachSecondAsync(int count, Func<int, KvTxn> create)
+    {
+        ArgumentNullException.ThrowIfNull(create);
+        for (var i = 0; i < count; i++)
+        {
+            await CommitAsync(create(i));
+            await DelayAsync(TimeSpan.FromSeconds(1));
+        }
+    }
+
     /// <summary>
     /// Runs a transaction through any member, and retries through another if there is no response. It may therefore be applied more than once, unless
     /// a condition prevents that.
@@ -58,6 +73,7 @@ public sealed class KvSimulation
             throw new KvException(invalid);
         }
 
+        var line = _history.AddClientWrite(Now.Ticks, txn.Request);
         while (true)
         {
             var reply = await _caller.Call(
@@ -65,6 +81,7 @@ public sealed class KvSimulation
             var outcome = reply.Value;
             if (reply.Answered && outcome.Ok)
             {
+                line.Record(outcome);
                 return new KvTxnResult(outcome.Value.Succeeded, outcome.Value.Header.Revision);
             }
 
@@ -74,6 +91,7 @@ public sealed class KvSimulation
                 throw new KvException(outcome.Error);
             }
 
+            line.IsRepeated = true;
             await DelayAsync(TimeSpan.FromMilliseconds(20 + Next(200)));
         }
     }

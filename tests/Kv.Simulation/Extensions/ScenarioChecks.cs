@@ -12,6 +12,9 @@ internal sealed class ScenarioChecks(KvScenario scenario)
     /// <summary>The message of the exception that the last evaluation has thrown, as the end of a sentence; otherwise empty.</summary>
     public string Reason { get; private set; } = "";
 
+    /// <summary>The state at which the invariant was last checked.</summary>
+    public KvState? Newest { get; private set; }
+
     /// <summary>Checks the invariant at the revisions that a member is the first to apply. One turn may apply several.</summary>
     public void CheckAlways(SimProcess process)
     {
@@ -22,7 +25,8 @@ internal sealed class ScenarioChecks(KvScenario scenario)
 
         for (var revision = Math.Max(Checked + 1, root.CompactRevision); revision <= root.CurrentRevision; revision++)
         {
-            switch (Evaluate(scenario.Always, new KvState(root, revision)))
+            Newest = new KvState(root, revision);
+            switch (Evaluate(scenario.Always, Newest))
             {
                 case null:
                     return;

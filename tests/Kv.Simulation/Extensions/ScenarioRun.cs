@@ -1,5 +1,7 @@
 using System.Runtime.ExceptionServices;
+using Akka.Event;
 using Kv.Actors.Model;
+using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Simulation.Clients;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
@@ -38,7 +40,8 @@ internal sealed class ScenarioRun(int seed, Type extension, KvScenario scenario,
         }
 
         using var report = new FailureReport();
-        _ = FindViolation(new ExtensionHistory(), report);     // the seed is replayed only for its logs
+        var replayed = new ExtensionHistory();                 // the seed is replayed for its logs, which also show the extension's restarts
+        history = FindViolation(replayed, report)?.Message == violation.Message ? replayed : history;
         var replay = aimsAtWrites ? $"set Seeds = [{seed}] in the scenario" : "run the test with this seed";
         throw new ViolationException(report.Describe($"seed {seed}: {violation.Message}\nTo replay it, {replay}.", history), violation);
     }
@@ -47,16 +50,29 @@ internal sealed class ScenarioRun(int seed, Type extension, KvScenario scenario,
     {
         var services = process.Node!.ExtensionServices;
         var commit = services.Commit;
+        history.AddRestart(process.Machine.World.Timeline.Now, process.Machine.Number, "started the member");
         services.Commit = (requester, txn) =>
         {
-            var record = history.AddWrite(process.Machine.World.Timeline.Now, process.Machine.Number, txn);
-            return faults.WriteAsync(process, async () =>
+            var line = history.AddWrite(process.Machine.World.Timeline.Now, process.Machine.Number, txn);
+            return faults.WriteAsync(process, SendAsync, strike: () => line.IsStruck = true);
+
+            async Task<Outcome<TxnResponse>> SendAsync()
             {
                 var outcome = await commit(requester, txn).ConfigureAwait(false);
-                record(outcome);
+                line.Record(outcome);
                 return outcome;
-            });
+            }
         };
+    }
+
+    private static void Note(SimMachine machine, LogEvent logged, ExtensionHistory history, FailureReport report)
+    {
+        report.Add(logged);
+        if (logged.LogSource.Contains("/extensions", StringComparison.Ordinal) && $"{logged.Message}".Split('\n')[0] is var text
+            && (text.StartsWith("started extension", StringComparison.Ordinal) || text.StartsWith("extension ", StringComparison.Ordinal)))
+        {
+            history.AddRestart(machine.World.Timeline.Now, machine.Number, text);
+        }
     }
 
     private ViolationException? FindViolation(ExtensionHistory history, FailureReport? report)
@@ -88,10 +104,11 @@ internal sealed class ScenarioRun(int seed, Type extension, KvScenario scenario,
                 kv.extension-dispatcher.{{extension.Name}} = "akka.actor.default-dispatcher"
                 """,
             UserHocon = scenario.Hocon,
-            Logged = report is null ? null : report.Add,
+            Logged = report is null ? null : (machine, logged) => Note(machine, logged, history, report),
         };
         var checks = new ScenarioChecks(scenario);
-        var writes = new WriteFaults(world, new Prng(~(ulong)seed), (uint)seed, scenario.Compacts ? () => checks.Checked : null);
+        var chosen = SeedFaults.Of(seed, scenario.Compacts);
+        var writes = new WriteFaults(world, new Prng(~(ulong)seed), chosen, () => checks.Checked);
         world.AfterTurn = checks.CheckAlways;
         world.NodeStarted = process => Intercept(process, history, writes);
         world.Faulted = (kind, machine) => history.AddFault(world.Timeline.Now, machine, kind);
@@ -104,12 +121,12 @@ internal sealed class ScenarioRun(int seed, Type extension, KvScenario scenario,
 
             Must(AllServe, _startUp, "serve");
 
-            // Under the machines' faults the members are often down. Every other seed leaves them out, so that more writes meet each other.
-            var hasMachineFaults = !aimsAtWrites || seed % 2 == 0;
+            // Under the machines' faults the members are often down. Most seeds leave them out, so that more writes meet each other.
+            var hasMachineFaults = !aimsAtWrites || chosen.HasMachineFaults;
             var faults = new FaultInjector(world, hasMachineFaults ? _plan.Faults : default, random.Fork());
             faults.Begin();
             writes.IsOn = aimsAtWrites;
-            var work = scenario.Clients(new KvSimulation(new SimCaller(world, 1, random.Fork())));
+            var work = scenario.Clients(new KvSimulation(new SimCaller(world, 1, random.Fork()), history));
             RunUntil(() => work.IsCompleted, _longestFaults);                  // some seeds have no majority for long enough to make progress
             faults.End();
             WaitUntilIdle();
@@ -128,6 +145,11 @@ internal sealed class ScenarioRun(int seed, Type extension, KvScenario scenario,
             Must(Holds, _recovery, "keep the state that the test expects");
             ThrowIfStray();
             return true;
+        }
+        catch (ViolationException) when (checks.Newest is { } state)
+        {
+            history.SetFinalKeys(state);
+            throw;
         }
         finally
         {

@@ -10,14 +10,12 @@ using Send = System.Func<System.Threading.Tasks.Task<Kv.Actors.Model.Outcome<Kv.
 namespace Kv.Simulation.Extensions;
 
 /// <summary>Injects faults at an extension's writes, each kind in turn. Faults at random moments rarely hit the milliseconds that a write takes.</summary>
-/// <param name="first">Selects the first kind.</param>
-/// <param name="compactable">Returns the revision to compact; null for no compactions.</param>
-internal sealed class WriteFaults(SimWorld world, Prng random, uint first, Func<long>? compactable)
+/// <param name="compactable">Returns the revision to compact.</param>
+internal sealed class WriteFaults(SimWorld world, Prng random, SeedFaults faults, Func<long> compactable)
 {
-    private const int MaxWritesBetween = 4;
-
-    private uint _next = first;
-    private int _writesToPass = random.NextInt(2);
+    private int _next;
+    private int _writesToPass = random.NextInt(Math.Min(2, faults.MaxWritesBetween + 1));
+    private double _duration = 1;
     private SimProcess? _struck;
 
     public bool IsOn { get; set; }
@@ -26,21 +24,27 @@ internal sealed class WriteFaults(SimWorld world, Prng random, uint first, Func<
     public bool IsActive => _struck is { IsGone: false };
 
     /// <summary>Sends a write, with or without a fault. Only one is held at a time, so that other writes can overtake it.</summary>
-    public async Task<Outcome<TxnResponse>> WriteAsync(SimProcess process, Send send)
+    /// <param name="strike">Called if the write gets a fault.</param>
+    public async Task<Outcome<TxnResponse>> WriteAsync(SimProcess process, Send send, Action strike)
     {
         if (!IsOn || IsActive || _writesToPass-- > 0)
         {
             return await send().ConfigureAwait(false);
         }
 
+        strike();
         _struck = process;
-        _writesToPass = random.NextInt(MaxWritesBetween);
-        var write = (_next++ % 5) switch
+        _writesToPass = random.NextInt(faults.MaxWritesBetween + 1);
+        _duration = faults.Durations[random.NextInt(faults.Durations.Length)];
+        var write = faults.Kinds[_next++ % faults.Kinds.Length] switch
         {
-            0 => CrashAsync(process, send),
-            1 => LoseAnswerAsync(process, send),
-            2 => IsolateAsync(process, send),
-            3 when compactable is not null => CompactAsync(process, send),
+            WriteFault.Lost => LoseAsync(process, "this write is lost"),
+            WriteFault.AnswerLost => LoseAnswerAsync(process, send),
+            WriteFault.AppliedLate => ApplyLateAsync(process, send),
+            WriteFault.KillAfter => CrashAsync(process, send),
+            WriteFault.KillBefore => CrashAsync(process, send: null),
+            WriteFault.Deposed => IsolateAsync(process, send),
+            WriteFault.Compaction => CompactAsync(process, send),
             _ => DelayAsync(process, send),
         };
         var outcome = await write.ConfigureAwait(false);
@@ -48,26 +52,34 @@ internal sealed class WriteFaults(SimWorld world, Prng random, uint first, Func<
         return outcome;
     }
 
-    private async Task<Outcome<TxnResponse>> CrashAsync(SimProcess process, Send send)
+    /// <param name="send">Null if the write is not sent.</param>
+    private async Task<Outcome<TxnResponse>> CrashAsync(SimProcess process, Send? send)
     {
-        var outcome = await send().ConfigureAwait(false);
-        Report(process, "kill after this write");
+        var outcome = send is null ? KvError.Stopped : await send().ConfigureAwait(false);
+        Report(process, send is null ? "kill before this write" : "kill after this write");
         world.Timeline.After(TimeSpan.Zero, process.Machine.Kill);
         await WaitAsync(process, 1).ConfigureAwait(false);
         return outcome;
     }
 
-    private async Task<Outcome<TxnResponse>> LoseAnswerAsync(SimProcess process, Send send)
+    private async Task<Outcome<TxnResponse>> LoseAsync(SimProcess process, string fault)
     {
-        var isSent = random.NextBool(0.75);
-        Report(process, isSent ? "the answer to this write is lost" : "this write is lost");
-        if (isSent)
-        {
-            await send().ConfigureAwait(false);
-        }
-
+        Report(process, fault);
         await WaitAsync(process, 0.1).ConfigureAwait(false);
         return KvError.Timeout;
+    }
+
+    private async Task<Outcome<TxnResponse>> LoseAnswerAsync(SimProcess process, Send send)
+    {
+        await send().ConfigureAwait(false);
+        return await LoseAsync(process, "the answer to this write is lost").ConfigureAwait(false);
+    }
+
+    /// <summary>The write waits in the network or in a leader's log, while its extension has given up and goes on.</summary>
+    private Task<Outcome<TxnResponse>> ApplyLateAsync(SimProcess process, Send send)
+    {
+        process.After(TimeSpan.FromSeconds(_duration * (1 + (2 * random.NextDouble()))), Happening.Work, () => _ = send());
+        return LoseAsync(process, "this write times out, and is applied later");
     }
 
     /// <summary>The member keeps running while the others elect a leader, whose extension works. Then the member sends its outdated write.</summary>
@@ -80,7 +92,7 @@ internal sealed class WriteFaults(SimWorld world, Prng random, uint first, Func<
         foreach (var link in others.SelectMany(other => (SimLink[])[world.Links[own, other], world.Links[other, own]]))
         {
             link.IsCut = true;
-            world.Timeline.After(TimeSpan.FromSeconds(4), () => link.IsCut = false);
+            world.Timeline.After(TimeSpan.FromSeconds(4 * _duration), () => link.IsCut = false);
         }
 
         await WaitAsync(process, 6).ConfigureAwait(false);
@@ -93,7 +105,7 @@ internal sealed class WriteFaults(SimWorld world, Prng random, uint first, Func<
         var subscriptions = SubscriptionsOf(process);          // for an extension that does not wait for its answers
         subscriptions.ForEach(static subscription => subscription.Suspend());
         await WaitAsync(process, 3).ConfigureAwait(false);
-        var compaction = new CompactionRequest { Revision = compactable!() };
+        var compaction = new CompactionRequest { Revision = compactable() };
         Report(process, $"compaction up to revision {compaction.Revision}, before the extension has read that far");
         await KvCalls.ProposeAsync<CompactionResponse>(process.Node!, new InternalRaftRequest { Compaction = compaction }).ConfigureAwait(false);
         await WaitAsync(process, 0.5).ConfigureAwait(false);
@@ -116,11 +128,11 @@ internal sealed class WriteFaults(SimWorld world, Prng random, uint first, Func<
 
     private void Report(SimProcess process, string fault) => world.Faulted(fault, process.Machine.Number);
 
-    /// <summary>Waits between once and twice a time. It never returns if the process ends.</summary>
+    /// <summary>Waits between once and twice a time, scaled by the fault's duration. It never returns if the process ends.</summary>
     private Task WaitAsync(SimProcess process, double seconds)
     {
         var done = new TaskCompletionSource();
-        process.After(TimeSpan.FromSeconds(seconds * (1 + random.NextDouble())), Happening.Work, done.SetResult);
+        process.After(TimeSpan.FromSeconds(seconds * _duration * (1 + random.NextDouble())), Happening.Work, done.SetResult);
         return done.Task;
     }
 }

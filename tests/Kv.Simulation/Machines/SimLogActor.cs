@@ -34,7 +34,7 @@ public sealed class SimLogActor : ReceiveActor
                 return;                                        // Akka writes these at any level, and they would drown out everything else
             }
 
-            machine.World.Logged?.Invoke(log);
+            machine.World.Logged?.Invoke(machine, log);
             machine.World.Trace?.Write($"n{machine.Number} {log.LogLevel().ToString()[..4].ToUpperInvariant()} {log.Message}");
         });
     }

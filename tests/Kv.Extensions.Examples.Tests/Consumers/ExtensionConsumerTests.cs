@@ -1,0 +1,33 @@
+using Akka.Actor;
+using Akka.Event;
+using Kv.Actors.Extensions;
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+
+namespace Kv.Extensions.Examples.Tests.Consumers;
+
+/// <summary>Uses the context of the member's host, whose consumers end with the member.</summary>
+public sealed class ExtensionConsumerTests : ConsumerSpec
+{
+    protected override Started Start(Plan plan, Func<Change, Writes, Task> handler)
+    {
+        ArgumentNullException.ThrowIfNull(plan);
+        var failure = new TaskCompletionSource<string>();
+        Member.EventStream.Subscribe(Member.ActorOf(Props.Create(() => new ErrorReader(failure))), typeof(Error));
+        var options = new KvConsumerOptions { IncludeExisting = plan.IncludeExisting, ListAfterGap = plan.ListAfterGap };
+        KvNode.Of(Member).Context.Consume(plan.Name, KeyRange.Prefix(plan.Prefix), HandleAsync, options);
+        return new Started(failure.Task, RestartMemberAsync);
+
+        Task HandleAsync(KvConsumerChange change, KvConsumerContext context) => handler(
+            new Change($"{change.Kind}", $"{change.Key}", change.Value.Memory, change.Revision),
+            new Writes(
+                async key => (await context.GetAsync(key))?.ToString(),
+                (key, value) => context.Put(key, value),
+                prefix => context.Delete(KeyRange.Prefix(prefix))));
+    }
+
+    private sealed class ErrorReader : ReceiveActor
+    {
+        public ErrorReader(TaskCompletionSource<string> first) => Receive<Error>(error => { first.TrySetResult($"{error.Message}"); });
+    }
+}
