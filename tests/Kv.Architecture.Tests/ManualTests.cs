@@ -84,7 +84,8 @@ public sealed partial class ManualTests
     [Fact]
     public void The_readme_s_examples_are_in_a_compiled_file()
     {
-        var compiled = string.Join(' ', Words(SourceTree.Read("tests/Kv.Extensions.Examples.Tests/ReadmeTests.cs")));
+        var files = SourceTree.Of("clients/Kv.Readme.Examples").Select(static file => file.Text);
+        var compiled = string.Join(' ', files.Append(SourceTree.Read("tests/Kv.Extensions.Examples.Tests/ReadmeTests.cs")).SelectMany(Words));
         var examples = Example.Matches(SourceTree.Read("README.md")).Select(static match => string.Join(' ', Words(match.Groups["code"].Value))).ToList();
         Assert.Equal(4, examples.Count);
         Assert.All(examples, example => Assert.Contains(example, compiled, StringComparison.Ordinal));

@@ -76,8 +76,8 @@ public sealed class ExamplesTests(SharedServers servers)
 
         await OrderAsync(12);
         await using var second = new Example("stream", urls);
-        await second.ReadAsync("continuing after offset");
         await second.ReadAsync("shipped orders/15");
+        await Eventually.ReturnsAsync(() => kv.CountAsync(KvRange.Prefix("shipped/")), static count => count == 16);
         Assert.Equal(Enumerable.Repeat(1L, 16), (await kv.ListAsync(KvRange.Prefix("shipped/"))).Select(static entry => entry.Version));
     }
 

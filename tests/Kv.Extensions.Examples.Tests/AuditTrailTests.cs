@@ -9,15 +9,15 @@ namespace Kv.Extensions.Examples.Tests;
 public class AuditTrailTests : KvExtensionTest
 {
     [Fact]
-    public async Task A_change_is_recorded_with_the_previous_value()
+    public async Task A_change_is_recorded_with_its_value()
     {
         var kv = await StartNodeAsync();
         await kv.CommitAsync(new KvTxn().Put("config/a", "1"));
         Sys.ActorOf(Props.Create(() => new AuditTrail(kv)));
         kv.Subscribe(TestActor, KeyRange.Prefix("audit/"), from: 1);
-        Assert.Equal("config/a = 1 (was )", (await ExpectMsgAsync<KvChanges>()).Items[0].Value.ToString());
+        Assert.Equal("audit/0000000000000000002/Put/config/a = 1", (await ExpectMsgAsync<KvChanges>()).Items[0].ToString());
         await kv.CommitAsync(new KvTxn().Put("config/a", "2").Put("other", "x"));
-        Assert.Equal("config/a = 2 (was 1)", (await ExpectMsgAsync<KvChanges>()).Items[0].Value.ToString());
+        Assert.Equal("2", Assert.Single((await ExpectMsgAsync<KvChanges>()).Items).Value.ToString());
     }
 
     [Theory]

@@ -68,7 +68,7 @@ public sealed partial class GuideTests : IDisposable
                     }
 
                     Assert.True(
-                        !command.StartsWith("etcdctl get", StringComparison.Ordinal) || last.Contains("config/color = red", StringComparison.Ordinal), last);
+                        !command.StartsWith("etcdctl get", StringComparison.Ordinal) || last.Contains("config/color\nred", StringComparison.Ordinal), last);
                 }
             }
 

@@ -61,7 +61,7 @@ public sealed class HostingTests : IDisposable
             var kv = KvNode.Of(host.Services.GetRequiredService<ActorSystem>()).Context;
             var audited = await kv.Changes(KeyRange.Prefix("audit/"), from: 1).Skip(run - 1)
                 .RunWith(Sink.First<KvUpdate>(), kv.Materializer).WaitAsync(PatientTestKit.Patience);
-            Assert.Equal($"config/color = red {run} (was {(run == 1 ? "" : "red 1")})", ((KvChanges)audited).Items[0].Value.ToString());
+            Assert.Equal($"red {run}", ((KvChanges)audited).Items[0].Value.ToString());
             Assert.NotEmpty(await client.ListAsync(Client.KvRange.Prefix("audit/")));
             var health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
             Assert.Equal(HealthStatus.Healthy, health.Entries.Single(static entry => entry.Key.EndsWith("kv-node", StringComparison.Ordinal)).Value.Status);

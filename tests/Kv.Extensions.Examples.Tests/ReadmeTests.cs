@@ -1,56 +1,18 @@
-using Akka.Actor;
-using Akka.Cluster.Hosting;
-using Akka.Hosting;
-using Akka.Streams;
-using Akka.Streams.Dsl;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
-using Kv.Client;
-using Kv.Client.Akka;
-using Kv.Hosting;
 using Kv.Simulation.Extensions;
-using Microsoft.Extensions.Hosting;
 using Xunit;
 
-namespace Kv.Extensions.Examples.Tests;
+namespace Kv.Readme.Examples;
 
-/// <summary>The README's examples, which <c>ManualTests</c> compares with this file. Those that name the default port are compiled, but never run.</summary>
+/// <summary>The README's test, which <c>ManualTests</c> compares with this file. It needs the package Kv.Simulation.</summary>
 public sealed class ReadmeTests : KvExtensionTest
 {
     [Fact]
-    public void A_change_is_audited_despite_faults() => Simulate<Audit>(new KvScenario
+    public void Every_change_is_audited_despite_faults() => Simulate<AuditTrail>(new KvScenario
     {
-        Clients = members => members.CommitAsync(new KvTxn().IfMissing("config/color").Put("config/color", "red")),
-        Always = state => state.Count(KeyRange.Prefix("audit/")) <= 1,
-        Eventually = state => state.Count(KeyRange.Prefix("audit/")) == 1,
+        Clients = members => members.CommitEachSecondAsync(20, i => new KvTxn().Put("config/color", $"shade {i}")),
+        Eventually = state => state.Count(KeyRange.Prefix("audit/")) == state.Get("config/color")?.Version,
+        Compacts = false,                                             // no compaction of changes that are not read yet
     });
-
-    internal static void JoinCluster(IHostApplicationBuilder builder)
-    {
-        builder.Services.AddAkka("shop", akka => akka
-            .WithClustering(new ClusterOptions { Roles = ["worker"] })
-            .WithKvCluster("http://127.0.0.1:2379")
-            .WithSingleton<Billing>("billing", Props.Create<Billing>(), new ClusterSingletonOptions { Role = "worker" }));
-    }
-
-    internal static async Task StreamAsync(ActorSystem system)
-    {
-        await using var kv = new KvClient("http://127.0.0.1:2379");
-        await KvSource.Watch(kv, KvRange.Prefix("orders/"))
-            .Where(change => change.Kind == KvSourceEventKind.Put)
-            .Throttle(5, TimeSpan.FromSeconds(1), 1, ThrottleMode.Shaping)
-            .RunForeach(order => Console.WriteLine($"{order.Key} = {order.Value}"), system);
-    }
-
-    [RunsOnLeader]
-    public sealed class Audit : ReceiveActor
-    {
-        public Audit(KvContext kv)
-        {
-            ReceiveAsync<KvChanges>(c => kv.CommitAsync(new KvTxn().Put($"audit/{c.Revision}", string.Join(", ", c.Items))));
-            kv.Subscribe(Self, KeyRange.Prefix("config/"), from: 1);
-        }
-    }
-
-    public sealed class Billing : ReceiveActor;
 }

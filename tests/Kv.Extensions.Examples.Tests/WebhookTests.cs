@@ -33,13 +33,13 @@ public sealed class WebhookTests : KvExtensionTest
         await receiver.StartAsync();
 
         var kv = await StartNodeAsync();
-        await kv.CommitAsync(new KvTxn().Put("orders/1", "tea"));
-        await kv.CommitAsync(new KvTxn().Delete("orders/1"));
-        Assert.Equal(new Webhook.Order("orders/1", "tea", 2), await NextAsync());
+        var put = await kv.CommitAsync(new KvTxn().Put("orders/1", "tea"));
+        var delete = await kv.CommitAsync(new KvTxn().Delete("orders/1"));
+        Assert.Equal(new Webhook.Order("orders/1", "tea", put.Revision), await NextAsync());
 
         // Virtual time stands still until the position is stored. Otherwise that write could time out, and the order would be posted again.
-        await UntilAsync(() => kv.State.Get("webhook/position") is not null);
-        Assert.Equal(new Webhook.Order("orders/1", null, 3), await NextAsync());
+        await UntilAsync(() => kv.State.Get("kv-consumers/webhook/position")?.Version > 1);
+        Assert.Equal(new Webhook.Order("orders/1", null, delete.Revision), await NextAsync());
         Assert.Equal(0, _refusals);
     }
 

@@ -209,6 +209,11 @@ var projection = new Command("projection", "Measures how many events a projectio
 projection.SetAction((parsed, _) => new ProjectionSpeed(TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(entities), parsed.GetValue(eventRate))
     .RunAsync(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!)));
 
+var backlog = new Option<int>("--changes") { Description = "Number of changes.", DefaultValueFactory = static _ => 300_000 };
+var consumer = new Command("consumer", "Measures how many changes a consumer copies a second in a cluster of three.") { gateway, dataRoot, backlog };
+consumer.SetAction((parsed, _) => new ConsumerSpeed(parsed.GetValue(backlog))
+    .RunAsync(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!)));
+
 var count = new Option<int>("--events") { Description = "Number of events.", DefaultValueFactory = static _ => 1_000_000 };
 var footprint = new Command("event-footprint", "Measures the memory and the files of a member that holds many events.") { gateway, dataRoot, count };
 footprint.SetAction((parsed, _) => new EventFootprint(parsed.GetValue(count))
@@ -284,6 +289,7 @@ return await new RootCommand($"Load generator for anything that speaks the etcd 
     catalog,
     events,
     projection,
+    consumer,
     footprint,
     fill,
     tenants,
