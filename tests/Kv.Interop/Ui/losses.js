@@ -8,7 +8,7 @@ module.exports = {
     await page.getByRole('heading', { level: 1, name: /^All is well/ }).waitFor();
     const [, second, third] = setting.members;
     process.kill(third.pid, 'SIGKILL');
-    await page.getByRole('heading', { level: 1, name: `${third.name} cannot be reached.` }).waitFor();
+    await page.getByRole('heading', { level: 1, name: `${third.name} cannot be reached: the connection is refused.` }).waitFor();
     await visitor.see(/writes stop if another member fails/);
     process.kill(second.pid, 'SIGKILL');
     await page.getByRole('heading', { level: 1, name: 'There is no leader, so writes wait.' }).waitFor();
