@@ -63,7 +63,6 @@ internal static class Demonstrations
     {
         var builder = Host.CreateApplicationBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
-        builder.Services.AddAkka("shop", static akka => akka.AddHocon("akka.loglevel = WARNING", HoconAddMode.Prepend));
         ClusterExample.Configure(builder, [server.Url]);
         var host = builder.Build();
         await host.StartAsync();

@@ -114,7 +114,6 @@ public sealed class ReadmeFaultTests
         await using var members = await ProcessCluster.StartAsync(3);
         var builder = Host.CreateEmptyApplicationBuilder(null);
         ClusterExample.Configure(builder, members.Urls);
-        builder.Services.AddAkka("shop", static akka => akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend));
         using var node = builder.Build();
         await node.StartAsync();
         var billing = node.Services.GetRequiredService<ActorRegistry>().Get<Billing>();

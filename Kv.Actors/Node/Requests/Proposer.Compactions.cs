@@ -9,8 +9,10 @@ namespace Kv.Actors.Requests;
 /// <content>Stores the consumers' <see cref="QuietRecords"/> before a compaction. Without consumers, a compaction is proposed at once.</content>
 internal sealed partial class Proposer
 {
-    /// <summary>Only another compaction at the same time makes an attempt fail.</summary>
+    /// <summary>Only a compaction through another member makes an attempt fail.</summary>
     private const int MaxRecordAttempts = 3;
+
+    private Task _preparing = Task.CompletedTask;
 
     public required PublishedState Published { get; init; }
 
@@ -19,9 +21,21 @@ internal sealed partial class Proposer
     /// <summary>Whether a request must wait for <see cref="PrepareCompactionAsync"/>.</summary>
     public bool NeedsPreparation(InternalRaftRequest request) => request.Compaction is not null && QuietRecords.HasConsumers(Published.Current.Kv);
 
+    /// <summary>Stores the records. Calls take turns, because each may read many keys.</summary>
     /// <returns>None, or why the compaction should be tried again later. A full store refuses the records, and is compacted without them.</returns>
-    public async Task<KvError> PrepareCompactionAsync(long revision)
+    public Task<KvError> PrepareCompactionAsync(long revision)
     {
+        lock (_gate)
+        {
+            var preparing = StoreRecordsAsync(_preparing, revision);
+            _preparing = preparing;
+            return preparing;
+        }
+    }
+
+    private async Task<KvError> StoreRecordsAsync(Task previous, long revision)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         for (var attempt = 0; attempt < MaxRecordAttempts; attempt++)
         {
             var root = Published.Current;

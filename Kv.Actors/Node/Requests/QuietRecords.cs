@@ -28,26 +28,28 @@ internal static class QuietRecords
             return null;
         }
 
-        var txn = new TxnRequest();
-        var isNeeded = false;
-        foreach (var consumer in FindConsumers(kv).Where(consumer => IsHarmless(auth, consumer)))
+        var consumers = FindConsumers(kv).Where(consumer => IsHarmless(auth, consumer)).ToList();
+        if (consumers.TrueForAll(consumer => consumer.Next >= compaction || consumer.Known?.Next >= compaction))
         {
-            var stored = kv.Get(consumer.Keys.Quiet);
-            var known = QuietRevisions.TryDecode(stored is null ? null : EntryOf(stored), consumer.CreatedAt);
-            var quiet = Extend(kv, consumer, known, compaction);
-            isNeeded |= consumer.Next < compaction && !(known?.Next >= compaction);
-            var key = ByteString.CopyFrom(consumer.Keys.Quiet);
-            txn.Compare.Add(new Compare { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = stored?.ModRevision ?? 0 });
-            txn.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = key, Value = ByteString.CopyFrom(quiet.Encode()) } });
+            return null;
         }
 
-        return isNeeded ? txn : null;
+        var txn = new TxnRequest();
+        foreach (var consumer in consumers)
+        {
+            var key = ByteString.CopyFrom(consumer.Keys.Quiet);
+            var value = ByteString.CopyFrom(Extend(kv, consumer, compaction).Encode());
+            txn.Compare.Add(new Compare { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = kv.Get(key.Span)?.ModRevision ?? 0 });
+            txn.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = key, Value = value } });
+        }
+
+        return txn;
     }
 
-    private static QuietRevisions Extend(MvccRoot kv, StoredConsumer consumer, QuietRevisions? known, long compaction)
+    private static QuietRevisions Extend(MvccRoot kv, StoredConsumer consumer, long compaction)
     {
         // Of the revisions that are compacted already, only an earlier record that reaches the history knows anything.
-        var knownFrom = known?.Next >= kv.CompactRevision ? Math.Min(known.From, kv.CompactRevision) : kv.CompactRevision;
+        var knownFrom = consumer.Known is { } known && known.Next >= kv.CompactRevision ? Math.Min(known.From, kv.CompactRevision) : kv.CompactRevision;
         var (before, newest) = kv.NewestChanges(consumer.Range, compaction, ConsumerKeys.Prefix);
         return new QuietRevisions(consumer.CreatedAt, Math.Max(knownFrom, before + 1), newest < compaction ? kv.CurrentRevision + 1 : compaction);
     }
@@ -58,9 +60,9 @@ internal static class QuietRecords
         && (!access.CanRead(consumer.Keys.Quiet) || access.CanRead(consumer.Range.Key, consumer.Range.End)));
 
     private static IEnumerable<StoredConsumer> FindConsumers(MvccRoot kv) =>
-        kv.LiveAt(_allKeys, kv.CurrentRevision).Select(TryRead).OfType<StoredConsumer>().Take(MaxConsumers);
+        kv.LiveAt(_allKeys, kv.CurrentRevision).Select(version => TryRead(kv, version)).OfType<StoredConsumer>().Take(MaxConsumers);
 
-    private static StoredConsumer? TryRead(KeyVersion version)
+    private static StoredConsumer? TryRead(MvccRoot kv, KeyVersion version)
     {
         if (ConsumerKeys.OfPosition(version.Key) is not { } keys)
         {
@@ -70,9 +72,10 @@ internal static class QuietRecords
         try
         {
             var (range, position) = ConsumerPosition.Decode(EntryOf(version));
-            return new StoredConsumer(keys, new KeyRange(range.Start, range.End), position.Next, version.CreateRevision);
+            var known = kv.Get(keys.Quiet) is { } quiet ? QuietRevisions.TryDecode(EntryOf(quiet), version.CreateRevision) : null;
+            return new StoredConsumer(keys, new KeyRange(range.Start, range.End), position.Next, version.CreateRevision, known);
         }
-        catch (InvalidDataException)
+        catch (Exception damage) when (damage is InvalidDataException or IOException)
         {
             return null;                                       // the consumer reports it
         }
@@ -80,5 +83,5 @@ internal static class QuietRecords
 
     private static EventStoreEntry EntryOf(KeyVersion version) => new(version.Key, version.ReadValue(), version.ModRevision, version.CreateRevision);
 
-    private sealed record StoredConsumer(ConsumerKeys Keys, KeyRange Range, long Next, long CreatedAt);
+    private sealed record StoredConsumer(ConsumerKeys Keys, KeyRange Range, long Next, long CreatedAt, QuietRevisions? Known);
 }

@@ -84,11 +84,11 @@ public static class KvSink
         private Element Attach(T value)
         {
             var change = changeOf(value);
+            change.Source.Arrived();
             lock (_sources)
             {
                 if (_sources.Add(change.Source))
                 {
-                    change.Source.AttachSink();
                     _sources.RemoveWhere(static source => source.HasEnded);
                 }
             }
@@ -111,6 +111,7 @@ public static class KvSink
                     await run.Batch.CommitAsync().ConfigureAwait(false);
                 }
 
+                batch.ForEach(static element => element.Change.Source.Handled());
                 return batch.Count;
             }
             catch (ConsumerException failure)

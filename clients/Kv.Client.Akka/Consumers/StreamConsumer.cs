@@ -6,10 +6,10 @@ using Kv.Actors.Consumers;
 
 namespace Kv.Client.Akka;
 
-/// <summary>The consumer behind one materialization of a source. It reads one page ahead, and runs until its sink has ended.</summary>
+/// <summary>The consumer behind one materialization of a source. It reads one page ahead.</summary>
+/// <remarks>It outlives its source, so that the last changes are committed: until the sink has ended, or has had none of its changes for a while.</remarks>
 internal sealed class StreamConsumer(ConsumerDefinition definition)
 {
-    /// <summary>The time that the changes of a cancelled source have to reach a sink for the first time.</summary>
     private static readonly TimeSpan _sinkTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly ConcurrentDictionary<Consumer, bool> _running = new();
@@ -20,7 +20,8 @@ internal sealed class StreamConsumer(ConsumerDefinition definition)
     private readonly Channel<ConsumedChange[]> _pages = Channel.CreateBounded<ConsumedChange[]>(1);
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _ended = Task.CompletedTask;
-    private volatile bool _hasSink;
+    private long _arrived, _handled;
+    private volatile bool _hasEmitted;
 
     public bool HasEnded => _ended.IsCompleted;
 
@@ -28,17 +29,19 @@ internal sealed class StreamConsumer(ConsumerDefinition definition)
     public async IAsyncEnumerable<KvConsumerChange[]> ReadAsync([EnumeratorCancellation] CancellationToken cancel)
     {
         _ended = Task.Run(RunAsync, CancellationToken.None);
-        var hasEmitted = false;
-        cancel.Register(() => _ = StopWithoutSinkAsync(Volatile.Read(ref hasEmitted) ? _sinkTimeout : TimeSpan.Zero));
+        cancel.Register(() => _ = StopWhenSinkIsIdleAsync());
         await foreach (var page in _pages.Reader.ReadAllAsync(cancel).ConfigureAwait(false))
         {
-            Volatile.Write(ref hasEmitted, true);
+            _hasEmitted = true;
             yield return Array.ConvertAll(page, change => new KvConsumerChange(change, this));
         }
     }
 
-    /// <summary>Notes that a sink will call <see cref="StopAsync"/>.</summary>
-    public void AttachSink() => _hasSink = true;
+    /// <summary>Counts a change that has reached a sink.</summary>
+    public void Arrived() => Interlocked.Increment(ref _arrived);
+
+    /// <summary>Counts a change that the sink is done with.</summary>
+    public void Handled() => Interlocked.Increment(ref _handled);
 
     /// <summary>Ends the consumer, and waits until another instance can take over.</summary>
     public Task StopAsync()
@@ -60,13 +63,16 @@ internal sealed class StreamConsumer(ConsumerDefinition definition)
         .GroupBy(static consumer => consumer.Definition.Keys.Name, static consumer => consumer.Progress.LagAt(consumer.Progress.StoreRevision))
         .Select(static named => new Measurement<long>(named.Max(), new KeyValuePair<string, object?>("consumer", named.Key)));
 
-    private async Task StopWithoutSinkAsync(TimeSpan timeout)
+    private async Task StopWhenSinkIsIdleAsync()
     {
-        await Task.Delay(timeout).ConfigureAwait(false);
-        if (!_hasSink)
+        for (var isBusy = _hasEmitted; isBusy && !HasEnded;)
         {
-            _stop.TrySetResult();
+            var handled = Interlocked.Read(ref _handled);
+            await Task.Delay(_sinkTimeout).ConfigureAwait(false);
+            isBusy = Interlocked.Read(ref _arrived) != handled;
         }
+
+        _stop.TrySetResult();
     }
 
     private async Task RunAsync()

@@ -58,6 +58,23 @@ public sealed class StreamConsumerTests : ConsumerSpec
     }
 
     [Fact]
+    public async Task A_source_that_restarts_before_a_lasting_sink_takes_over_from_its_predecessor()
+    {
+        await PutManyAsync(1);
+        var failures = 0;
+        var restarts = RestartSettings.Create(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(10), randomFactor: 0);
+        _ = RestartSource.OnFailuresWithBackoff(() => KvSource.Consume(Store, "test", _input).Select(FailOnce), restarts)
+            .RunWith(KvSink.Commit(static (change, context) => context.Put($"copy/{change.Key}", "")), _system);
+        await PutAndWaitAsync("in/a");
+
+        await PutAndWaitAsync("in/fails");
+
+        Assert.Equal([1L, 1L, 1L], (await Store.ListAsync(KvRange.Prefix("copy/"))).Select(static copy => copy.Version));
+
+        KvConsumerChange FailOnce(KvConsumerChange change) => change.Key == "in/fails" && failures++ == 0 ? throw new FormatException("planted") : change;
+    }
+
+    [Fact]
     public async Task A_change_that_the_stream_drops_fails_it_and_is_not_lost()
     {
         await PutManyAsync(3);
