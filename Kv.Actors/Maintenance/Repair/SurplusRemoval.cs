@@ -80,7 +80,7 @@ internal sealed class SurplusRemoval(
         }
 
         log.Info("this member leaves the cluster before it stops: {0} has {1} members", setup.Settings.Size, wanted.Count);
-        while (!setup.Ended.Task.IsCompleted && setup.Member.PublishedState.Current.Members.Count > 1)
+        while (!setup.Ended.Task.IsCompleted && !IsOnlyMember())
         {
             _ = Ask(default);
             await Task.WhenAny(setup.Ended.Task, Task.Delay(_askAgain, setup.Shared.Clock)).ConfigureAwait(false);
@@ -90,6 +90,9 @@ internal sealed class SurplusRemoval(
             }
         }
     }
+
+    /// <summary>A member that has applied its own removal may see one member too. It must go on waiting until it has recorded that.</summary>
+    private bool IsOnlyMember() => setup.Member.PublishedState.Current.Members is { Count: <= 1 } members && !members.WasRemoved(setup.Member.Status.Self);
 
     /// <summary>Finds a connected member that has a different cluster size or does not answer; null if all agree.</summary>
     private async Task<string?> FindOtherSizeAsync(MemberSet members)

@@ -195,6 +195,24 @@ public sealed class RejoinTests
         Assert.Equal("n-0", Assert.Single(node.PublishedState.Current.Members.All).Name);
     }
 
+    /// <summary>Otherwise its next start would use the old data, and exit once before it is repaired.</summary>
+    [Fact]
+    public async Task The_last_pod_that_leaves_waits_until_its_removal_is_on_its_disk()
+    {
+        string[] pods = ["n-0", "n-1"];
+        var replicas = 2;
+        await using var cluster = new TestCluster(hocon: "kv.cluster { manage = on, size = \"statefulset/n\" }")
+        {
+            ReadStatefulSet = (_, _) => Task.FromResult(new WantedMembers(Volatile.Read(ref replicas)) { Prefix = "n-", Pods = 2 }),
+        };
+        var nodes = await Task.WhenAll(pods.Select(pod => cluster.StartAsync(pod, pods))).WaitAsync(TestCluster.Patience);
+
+        Volatile.Write(ref replicas, 1);
+        await cluster.StopAsync("n-1");
+
+        Assert.True(nodes[1].Ended is { IsCompletedSuccessfully: true, Result.IsRemoved: true });
+    }
+
     /// <summary>Two of three volumes are lost, and the member that has the data answers late.</summary>
     [Fact]
     public async Task A_majority_without_data_does_not_bootstrap_an_empty_cluster()
