@@ -1,12 +1,13 @@
 using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Consumers;
 using Kv.Actors.Model;
 
 namespace Kv.Actors.Undo;
 
 /// <summary>The keys that an undo selects. Immutable.</summary>
 /// <remarks>
-/// Consul's API, the v2 API and Akka keep records that must agree with each other and with running actors. Their keys are therefore reserved: an undo writes
-/// them only if a prefix or key names them.
+/// Consul's API, the v2 API, Akka and consumers keep records that must agree with each other and with running actors. Their keys are therefore reserved: an
+/// undo writes them only if a prefix or key names them.
 /// <code>
 ///  selected                 consul/kv/a   app/b
 ///  all keys                 skipped       written
@@ -18,6 +19,7 @@ internal sealed class UndoScope
     [
         ("akka/"u8.ToArray(), "Keys under akka/ belong to actors. Stop them first. Queries by tag do not find events whose index was deleted."),
         ("consul/"u8.ToArray(), "Keys under consul/ belong to Consul's API, which keeps an entry in several keys. Select all of them, or all of consul/."),
+        (ConsumerKeys.Prefix.ToArray(), "Keys under kv-consumers/ belong to consumers, which handle their changes again after an undo. Stop them first."),
         ("zookeeper/"u8.ToArray(), "Keys under zookeeper/ belong to ZooKeeper's API. Only a restore brings its tree back."),
         ("\0v2"u8.ToArray(), "These keys belong to the v2 API. Select its whole tree, and restart the clients that wait for its events."),
     ];

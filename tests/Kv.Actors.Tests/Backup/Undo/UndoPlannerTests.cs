@@ -55,6 +55,7 @@ public sealed class UndoPlannerTests
 
         var scope = UndoScope.Create([Bytes("consul/kv/"), Bytes("a")], [], isAll: true).Value!;
         Assert.Equal("Reserved Reserved Delete Delete Reserved", string.Join(' ', Steps(scope, 1).Select(static step => step.Action)));
+        Assert.True(scope.IsReserved(Bytes("kv-consumers/audit/position")));
         Assert.StartsWith("Keys under consul/", Assert.Single(scope.Warnings), StringComparison.Ordinal);
     }
 
