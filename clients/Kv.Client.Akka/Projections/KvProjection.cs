@@ -83,7 +83,7 @@ public sealed class KvProjection
     }
 
     /// <summary>Deletes the offset and the read model in the store. The projection then handles all events again.</summary>
-    /// <exception cref="InvalidOperationException">A higher version has taken over, whose read model this process could not rebuild.</exception>
+    /// <exception cref="InvalidOperationException">The read model is of another version, and this process could not rebuild it.</exception>
     public async Task ResetAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -91,6 +91,11 @@ public sealed class KvProjection
         if (state.IsSuperseded)
         {
             throw new InvalidOperationException($"The projection {_projection.Options.Name} has a higher version than this process, which cannot reset it.");
+        }
+
+        if (state.RefusedRebuild is { } refusal)
+        {
+            throw new InvalidOperationException($"The projection {_projection.Options.Name} is not reset. {refusal}");
         }
 
         var keys = _projection.Keys;

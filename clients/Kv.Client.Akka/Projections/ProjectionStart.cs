@@ -56,7 +56,7 @@ internal sealed class ProjectionStart(ProjectionDefinition projection, Projectio
         }
         else if (external.Position < stored)                   // the database was restored
         {
-            await MoveBackAsync(external.Position, _keys.Register(state.Registration), cancel).ConfigureAwait(false);
+            await MoveBackAsync(external.Position, _keys.Register(state.Registration), isLossAccepted: false, cancel).ConfigureAwait(false);
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class ProjectionStart(ProjectionDefinition projection, Projectio
         var clear = _keys.Register(state.Registration);
         clear.Deletes.Add((_keys.Model, EventKeys.After(_keys.Model)));
         clear.Deletes.Add((_keys.Skipped, EventKeys.After(_keys.Skipped)));
-        await MoveBackAsync(offset: null, clear, cancel).ConfigureAwait(false);
+        await MoveBackAsync(offset: null, clear, state.IsLossAccepted, cancel).ConfigureAwait(false);
 
         var model = projection.OpenModel();
         if (_options.OnReset is { } reset)
@@ -97,7 +97,7 @@ internal sealed class ProjectionStart(ProjectionDefinition projection, Projectio
         model.MoveTo(first);
         if (state.IsLossAccepted)
         {
-            first.Deletes.AddRange([(_keys.AcceptLoss, null), (_keys.Incomplete, null)]);
+            first.Deletes.Add((_keys.AcceptLoss, null));
         }
 
         await writer.MoveAsync(0, first, cancel).ConfigureAwait(false);
@@ -105,12 +105,12 @@ internal sealed class ProjectionStart(ProjectionDefinition projection, Projectio
     }
 
     /// <summary>Commits an earlier offset, and marks the projection as incomplete if events after it may have been removed.</summary>
-    private async Task MoveBackAsync(long? offset, EventStoreWrite write, CancellationToken cancel)
+    private async Task MoveBackAsync(long? offset, EventStoreWrite write, bool isLossAccepted, CancellationToken cancel)
     {
         var deletedTag = _keys.DeletedTag;
         var (found, _) = await projection.Patient.GetAsync([deletedTag], cancel).ConfigureAwait(false);
         var lastRemoval = found[0]?.ModRevision ?? 0;
-        if (lastRemoval > EventPosition.RevisionOf(offset ?? 0))
+        if (!isLossAccepted && lastRemoval > EventPosition.RevisionOf(offset ?? 0))
         {
             write.Puts.Add((_keys.Incomplete, default));
             projection.Log.Warning("The projection {0} {1}", _options.Name, projection.IncompleteReport);

@@ -18,11 +18,15 @@ internal sealed record ProjectionState(
     /// <summary>The revision at which an event for this version was last removed; 0 if none was.</summary>
     public long LastRemoval { get; private init; }
 
+    /// <summary>Whether the stored model has another tag, of which events were removed. It could not be built again either.</summary>
+    public bool HasOldTagRemovals { get; private init; }
+
     /// <summary>Whether an operator has allowed this version to start without the removed events.</summary>
     public bool IsLossAccepted { get; private init; }
 
     /// <summary>Why this version leaves the model of a lower one alone, which keeps running; null if it may rebuild it.</summary>
-    public string? RefusedRebuild => _offset is { Position: > 0 } && _offset.Version < Version && !IsSuperseded && LastRemoval > 0 && !IsLossAccepted
+    public string? RefusedRebuild =>
+        _offset is { Position: > 0 } && _offset.Version < Version && !IsSuperseded && (LastRemoval > 0 || HasOldTagRemovals) && !IsLossAccepted
         ? $"Version {Version} cannot rebuild the read model, because some of its events were deleted. The model of version {_offset.Version} is kept. "
             + $"To replace it with one that lacks those events, run: etcdctl put {Encoding.UTF8.GetString(Projection.Keys.AcceptLoss)} {Version}"
         : null;
@@ -68,9 +72,13 @@ internal sealed record ProjectionState(
         var (found, _) = await store.GetAsync(wanted, cancel).ConfigureAwait(false);
         var accepted = found[6] is { } version ? Encoding.UTF8.GetString(version.Value.Span).Trim() : null;
         var failure = found[3] is { } published ? Encoding.UTF8.GetString(published.Value.Span) : null;
+        var old = ProjectionOffset.TryDecode(found[1]);
+        var hasOldTagRemovals = old?.Version < projection.Options.Version && old.Tag != projection.Options.Tag
+            && await store.GetAsync([projection.Journal.Keys.DeletedTag(old.Tag)], cancel).ConfigureAwait(false) is { Entries: [not null] };
         return new ProjectionState(projection, found[0], found[1], found[2] is not null, failure, found[4] is not null)
         {
             LastRemoval = found[5]?.ModRevision ?? 0,
+            HasOldTagRemovals = hasOldTagRemovals,
             IsLossAccepted = accepted == $"{projection.Options.Version}",
         };
     }

@@ -43,6 +43,12 @@ public sealed class DeletedEventTests : ProjectionSpec
 
         await using var updated = await StartAsync(Sales with { Version = 2 });
         var report = await updated.HealthHasAsync(Check, "Version 2 cannot rebuild the read model");
+        await Assert.ThrowsAsync<InvalidOperationException>(() => KvProjection.Get(updated.System, "sales").ResetAsync());
+        await using (var retagged = await StartAsync(Sales with { Version = 3, Tag = "other" }))
+        {
+            await retagged.HealthHasAsync(Check, "Version 3 cannot rebuild the read model");
+        }
+
         await Orders.PersistAsync(old.System, "bert", "tea");
         Assert.Equal("milk=1 tea=3", await SalesAsync(old.System));
 
