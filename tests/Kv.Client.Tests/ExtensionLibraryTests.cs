@@ -55,6 +55,23 @@ public sealed class ExtensionLibraryTests : IDisposable
         Assert.Contains(message, refusal.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_published_file_that_no_code_names_must_be_there_too()
+    {
+        CompileExtension("Native", CompileLibrary("Native", "NativeLibrary", "1.0.0", ""));
+        var system = System.Runtime.InteropServices.RuntimeInformation.RuntimeIdentifier;
+        await File.WriteAllTextAsync(Path.Combine(_folder.FullName, "Native", "Native.deps.json"), $$"""
+            { "runtimeTarget": { "name": "net" }, "libraries": { "Native/1.0.0": { "type": "project", "sha512": "" } },
+              "targets": { "net": { "Native/1.0.0": { "runtime": { "Native.dll": {}, "lib/Akka.dll": {} }, "runtimeTargets": {
+                "runtimes/other/native/x.so": { "rid": "other", "assetType": "native" },
+                "runtimes/here/native/x.so": { "rid": "{{system}}", "assetType": "native" } } } } } }
+            """);
+
+        var refusal = await Assert.ThrowsAnyAsync<Exception>(() => StartAsync("Native"));
+
+        Assert.Contains("runtimes/here/native/x.so is missing from", refusal.Message, StringComparison.Ordinal);
+    }
+
     public void Dispose()
     {
         if (!OperatingSystem.IsWindows())                      // it cannot delete a loaded assembly

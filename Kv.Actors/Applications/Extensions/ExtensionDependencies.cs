@@ -9,6 +9,8 @@ namespace Kv.Actors.Extensions;
 [RequiresUnreferencedCode("Loads assemblies that are unknown at build time.")]
 internal static class ExtensionDependencies
 {
+    private const string CopyAdvice = "Copy the whole output of dotnet publish there";
+
     private const BindingFlags Declared =
         BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;
 
@@ -16,6 +18,11 @@ internal static class ExtensionDependencies
     /// <returns>Why one cannot be used; null if all can.</returns>
     public static string? FindUnusable(Assembly extension)
     {
+        if (AssemblyLoadContext.GetLoadContext(extension) is ExtensionLoadContext folder && folder.FindMissingFile(extension.GetName()) is { } file)
+        {
+            return $"{file} is missing from {folder.Name}. {CopyAdvice}";
+        }
+
         var seen = new HashSet<Assembly> { extension };
         var waiting = new Queue<Assembly>(seen);
         while (waiting.TryDequeue(out var assembly))
@@ -29,7 +36,7 @@ internal static class ExtensionDependencies
             {
                 // Libraries often refer to optional ones, which publishing leaves out.
                 var (library, problem) = TryLoad(context, needed);
-                if (problem is not null && (assembly == extension || context.Expects(needed)))
+                if (problem is not null && (assembly == extension || context.Has(needed)))
                 {
                     return $"{assembly.GetName().Name}.dll needs {needed.Name} {needed.Version}, {problem}";
                 }
@@ -75,9 +82,9 @@ internal static class ExtensionDependencies
             var older = FindVersion(context, needed.Name!);
             return (null, failure switch
             {
+                FileNotFoundException when !context.Has(needed) => $"which is missing from {context.Name}. {CopyAdvice}",
                 _ when older is not null && older < needed.Version => $"but this service has {older}: rebuild it against that version",
-                FileNotFoundException => $"which is missing from {context.Name}. Copy the whole output of dotnet publish there",
-                _ => $"which cannot be loaded: {failure.GetBaseException().Message.TrimEnd()}",
+                _ => $"which cannot be loaded from {context.Name}: {failure.GetBaseException().Message.TrimEnd()} {CopyAdvice}",
             });
         }
     }

@@ -4,6 +4,7 @@ using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using System.Runtime.InteropServices;
 using System.Runtime.Loader;
+using System.Text.Json.Nodes;
 
 namespace Kv.Actors.Extensions;
 
@@ -44,10 +45,28 @@ internal sealed class ExtensionLoadContext : AssemblyLoadContext
     /// <summary>Whether the folder was published from an assembly's project.</summary>
     public bool IsFolderOf(AssemblyName name) => _descriptions.Contains(Path.Combine(_folder, $"{name.Name}.deps.json"));
 
-    /// <summary>Whether the folder has an assembly, or was published with it.</summary>
-    public bool Expects(AssemblyName name) => FindFile(name) is not null
-        || _descriptions.Any(file => File.ReadAllText(file).Contains($"/{name.Name}.dll\"", StringComparison.Ordinal)
-            || File.ReadAllText(file).Contains($"\"{name.Name}.dll\"", StringComparison.Ordinal));
+    /// <summary>Whether the folder has an assembly.</summary>
+    public bool Has(AssemblyName name) => FindFile(name) is not null;
+
+    /// <summary>Finds a library that an assembly was published with, and that neither the folder nor the service has; null if there is none.</summary>
+    public string? FindMissingFile(AssemblyName main)
+    {
+        if (!IsFolderOf(main))
+        {
+            return null;
+        }
+
+        var description = JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, $"{main.Name}.deps.json")));
+        var libraries = Entries(description?["targets"]).SelectMany(static target => Entries(target.Value)).Select(static library => library.Value).ToList();
+        var managed = libraries.SelectMany(static library => Entries(library?["runtime"])).Select(static file => Path.GetFileName(file.Key));
+        var ofThisSystem = libraries.SelectMany(static library => Entries(library?["runtimeTargets"]))
+            .Where(static file => $"{file.Value?["rid"]}" == RuntimeInformation.RuntimeIdentifier)
+            .Select(static file => file.Key);
+        return managed.Concat(ofThisSystem)
+            .FirstOrDefault(file => !File.Exists(Path.Combine(_folder, file)) && !_ofService.Contains(Path.GetFileNameWithoutExtension(file)));
+
+        static JsonObject Entries(JsonNode? node) => node as JsonObject ?? [];
+    }
 
     /// <summary>Loads an assembly of the folder; null if it has none, or the service's is used.</summary>
     public Assembly? LoadOwn(AssemblyName name)
