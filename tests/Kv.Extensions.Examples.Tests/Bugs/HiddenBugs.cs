@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Kv.Actors.Extensions;
 
 namespace Kv.Extensions.Examples.Tests.Bugs;
@@ -57,4 +58,23 @@ public sealed class TwoSteps : Worker
                 await kv.CommitAsync(new KvTxn().Put($"out/{job.Key}", ""));
             }
         });
+}
+
+/// <summary>Copies the existing inputs, and then each new one. Bug: it subscribes from the next change, and so misses those during the copy.</summary>
+[RunsOnLeader]
+public sealed class ListThenSubscribe : ReceiveActor
+{
+    public ListThenSubscribe(KvContext kv)
+    {
+        ReceiveAsync<KvState>(async state =>
+        {
+            await CopyAsync(state.Range(Worker.Input).Select(static entry => entry.Key));
+            kv.Subscribe(Self, Worker.Input, from: Context.System.Settings.Config.GetBoolean("fixed") ? state.Revision + 1 : 0);
+        });
+        ReceiveAsync<KvChanges>(changes => CopyAsync(changes.Items.Select(static change => change.Key)));
+        ReceiveAsync<KvCompacted>(gap => CopyAsync(gap.State.Range(Worker.Input).Select(static entry => entry.Key)));
+        Self.Tell(kv.State);
+
+        Task CopyAsync(IEnumerable<KvBytes> keys) => kv.CommitAsync(keys.Aggregate(new KvTxn(), static (txn, key) => txn.Put($"out/{key}", "")));
+    }
 }

@@ -22,7 +22,7 @@ public sealed record KvScenario
     /// <summary>The condition that every member must meet some time after the clients and the faults have ended.</summary>
     public Func<KvState, bool>? Eventually { get; init; }
 
-    /// <summary>The runs, by default 1 to 9. Each has other kinds of faults. The same seed always gives the same history.</summary>
+    /// <summary>The runs, by default 1 to 10. Each has other kinds of faults. The same seed always gives the same history.</summary>
     public IReadOnlyList<int> Seeds { get; init; } = SeedFaults.DefaultSeeds;
 
     /// <summary>Whether history is compacted before the extension has read it. Turn it off for a condition that needs every single change.</summary>

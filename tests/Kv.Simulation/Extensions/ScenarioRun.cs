@@ -94,7 +94,9 @@ internal sealed class ScenarioRun(int seed, Type extension, KvScenario scenario,
         var random = new Prng((ulong)seed);
         var setup = SimSetup.Draw((ulong)seed, _plan, random);
         var trace = report?.Trace;
-        var world = new SimWorld(report is null ? setup : setup with { LogLevel = "INFO" }, random, trace)
+
+        // The supervisor learns from the log that a persistent extension has failed.
+        var world = new SimWorld(setup with { LogLevel = report is null ? "ERROR" : "INFO" }, random, trace)
         {
             // Akka.Remote would open real sockets.
             PlantedHocon = $$"""

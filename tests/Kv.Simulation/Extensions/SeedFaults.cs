@@ -33,6 +33,7 @@ internal sealed record SeedFaults(params WriteFault[] Kinds)
         new(WriteFault.Lost) { MaxWritesBetween = 0, Durations = [5] },
         new(WriteFault.Deposed, WriteFault.KillAfter, WriteFault.AnswerLost) { Durations = [3] },
         new(WriteFault.AnswerLost, WriteFault.KillAfter, WriteFault.Delay, WriteFault.Deposed) { HasMachineFaults = true, Durations = [0.3] },
+        new(WriteFault.Delay) { MaxWritesBetween = 0, Once = WriteFault.KillAfter },
     ];
 
     /// <summary>The seeds that together have every kind alone, and short and long faults.</summary>
@@ -44,8 +45,14 @@ internal sealed record SeedFaults(params WriteFault[] Kinds)
     /// <summary>Each fault draws one of these factors for its usual duration.</summary>
     public double[] Durations { get; private init; } = [1];
 
+    /// <summary>Strikes only the third time, so that no later fault of its kind repairs what follows it.</summary>
+    public WriteFault? Once { get; private init; }
+
     /// <summary>Whether machines, disks and the network fail at random moments too.</summary>
     public bool HasMachineFaults { get; private init; }
+
+    /// <summary>Returns the kind of a fault, counted from 0.</summary>
+    public WriteFault KindOf(int number) => number == 2 && Once is { } once ? once : Kinds[number % Kinds.Length];
 
     public static SeedFaults Of(int seed, bool compacts)
     {
@@ -62,6 +69,7 @@ internal sealed record SeedFaults(params WriteFault[] Kinds)
             MaxWritesBetween = 1 + random.NextInt(4),
             Durations = [Math.Pow(2, random.NextInt(5) - 2)],
             HasMachineFaults = random.NextBool(1.0 / 3),
+            Once = random.NextBool(0.25) ? WriteFault.KillAfter : null,
         };
     }
 }

@@ -36,7 +36,7 @@ internal sealed class WriteFaults(SimWorld world, Prng random, SeedFaults faults
         _struck = process;
         _writesToPass = random.NextInt(faults.MaxWritesBetween + 1);
         _duration = faults.Durations[random.NextInt(faults.Durations.Length)];
-        var write = faults.Kinds[_next++ % faults.Kinds.Length] switch
+        var write = faults.KindOf(_next++) switch
         {
             WriteFault.Lost => LoseAsync(process, "this write is lost"),
             WriteFault.AnswerLost => LoseAnswerAsync(process, send),
