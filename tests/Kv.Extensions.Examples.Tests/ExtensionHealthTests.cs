@@ -8,8 +8,8 @@ using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>Tests in virtual time how long an extension is reported as stuck.</summary>
-public sealed class ExtensionHealthTests() : KvExtensionTest(SettingsFor(typeof(HungConsumer), typeof(HungSubscriber), typeof(Idle)))
+/// <summary>Tests in virtual time which extensions are reported as stuck or failing.</summary>
+public sealed class ExtensionHealthTests() : KvExtensionTest(SettingsFor(typeof(HungConsumer), typeof(HungSubscriber), typeof(Idle), typeof(Unrecoverable)))
 {
     internal static string SettingsFor(params Type[] extensions) =>
         $"kv.extensions = [{string.Join(", ", extensions.Select(static type => $"\"{type.FullName}, {type.Assembly.GetName().Name}\""))}]";
@@ -31,6 +31,18 @@ public sealed class ExtensionHealthTests() : KvExtensionTest(SettingsFor(typeof(
         Assert.NotNull(kv.State.Get("timed-out"));
     }
 
+    [Fact]
+    public async Task A_persistent_extension_that_cannot_recover_is_restarted()
+    {
+        await StartNodeAsync();
+
+        await Eventually.HoldsAsync(() =>
+        {
+            Advance(TimeSpan.FromMilliseconds(200));
+            return Metric("extension_failures_total", nameof(Unrecoverable)) >= 3;
+        });
+    }
+
     private double Metric(string name, string label)
     {
         var lines = Actors.Metrics.MetricsText.Write(KvNode.Of(Sys).Metrics.Registry).Split('\n');
@@ -50,6 +62,20 @@ public sealed class ExtensionHealthTests() : KvExtensionTest(SettingsFor(typeof(
             ReceiveAsync<KvChanges>(static _ => new TaskCompletionSource().Task);
             kv.Subscribe(Self, KeyRange.Prefix("in/"), from: 1);
         }
+    }
+
+    public sealed class Unrecoverable : Akka.Persistence.ReceivePersistentActor
+    {
+        public Unrecoverable()
+        {
+            Recover<string>(Throw);
+            Command<string>(text => Persist(text, Throw));
+            Self.Tell("stored");
+
+            static void Throw(string text) => throw new FormatException(text);
+        }
+
+        public override string PersistenceId => "unrecoverable";
     }
 
     public sealed class Idle : ReceiveActor

@@ -33,6 +33,7 @@ public sealed class ExtensionStatusTests
         Assert.Contains("The extension HungConsumer has been stuck on default", words, StringComparison.Ordinal);
         Assert.Contains("The extension Failing has failed again and again on default", words, StringComparison.Ordinal);
         Assert.Matches(@"fails at the change of in/a at revision \d+: planted", words);
+        Assert.Contains("HungConsumer: The consumer \"hung\" is stuck", words, StringComparison.Ordinal);
         await server.LogHasAsync("is stuck: it has not committed the changes from revision");
 
         Task<CommandResult> StatusAsync() => Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "status", $"--endpoints={server.Url}"]);

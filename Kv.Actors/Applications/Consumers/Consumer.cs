@@ -16,10 +16,15 @@ internal sealed class Consumer(ConsumerDefinition definition)
 
     private readonly IConsumerStore _store = definition.Store;
     private int _failures;
+    private bool _isRangeChecked;
 
     public ConsumerDefinition Definition => definition;
 
     public ConsumerProgress Progress { get; } = new(definition.Store.Clock);
+
+    /// <summary>Says where it waits.</summary>
+    public string StuckReport => $"{definition.Subject} is stuck: it has not committed the changes from revision {Progress.Oldest} on "
+        + $"for {(long)Progress.WithoutCommit.TotalSeconds} s.";
 
     /// <summary>Runs until it is cancelled or fails. It waits while the store does not answer.</summary>
     /// <param name="deliver">Passes the changes of a run to its handler.</param>
@@ -53,11 +58,22 @@ internal sealed class Consumer(ConsumerDefinition definition)
         }
     }
 
+    /// <summary>Otherwise an instance would wait silently for another consumer that has the same name.</summary>
+    private async Task CheckRangeAsync(CancellationToken stop)
+    {
+        if (!_isRangeChecked && await _store.GetAsync([definition.Keys.Position], stop) is { Entries: [{ } position] })
+        {
+            definition.Decode(position);
+            _isRangeChecked = true;
+        }
+    }
+
     private async Task CampaignAsync(Func<ConsumerRun, Task> deliver, CancellationToken stop)
     {
         if (await _store.FindUnownedAsync(definition.Keys.Owner, stop) is not { } revision)
         {
             Progress.Advanced(null);                           // the owner reports the lag
+            await CheckRangeAsync(stop);
             return;
         }
 

@@ -17,7 +17,24 @@ internal sealed record ConsumerDefinition(ConsumerKeys Keys, ConsumedRange Range
     public string Subject => $"The consumer \"{Keys.Name}\"";
 
     /// <summary>Says how an operator makes it a new consumer.</summary>
-    public string Advice => $"To start it as a new consumer, delete the key {Encoding.UTF8.GetString(Keys.Position)}.";
+    public string Advice =>
+        $"To start it as a new consumer, which may get changes again, delete the key {Encoding.UTF8.GetString(Keys.Position)}.";
+
+    /// <exception cref="ConsumerException">The position is damaged, or belongs to another range.</exception>
+    public ConsumerPosition Decode(EventStoreEntry stored)
+    {
+        try
+        {
+            var (range, position) = ConsumerPosition.Decode(stored);
+            return range.IsSameAs(Range)
+                ? position
+                : throw new ConsumerException($"{Subject} cannot start, because its position belongs to another range. Give each range its own name.");
+        }
+        catch (InvalidDataException damaged)
+        {
+            throw new ConsumerException($"{Subject} cannot start, because its position {damaged.Message} {Advice}");
+        }
+    }
 
     /// <summary>Repeats a call until the store answers it.</summary>
     public async Task<T> RepeatAsync<T>(Func<Task<T>> call, CancellationToken cancel)

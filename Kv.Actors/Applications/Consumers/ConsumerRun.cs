@@ -118,23 +118,10 @@ internal sealed class ConsumerRun(Consumer consumer, IOwnerLease lease, byte[] i
             return await RegisterAsync(revision);
         }
 
-        _stored = Decode(stored);
+        _stored = _definition.Decode(stored);
         (_storedAt, CreatedAt) = (stored.ModRevision, stored.CreateRevision);
         consumer.Progress.Opened(_storedAt);
         return new ConsumerReader(this, _stored);
-    }
-
-    private ConsumerPosition Decode(EventStoreEntry stored)
-    {
-        try
-        {
-            var (range, position) = ConsumerPosition.Decode(stored);
-            return range.IsSameAs(_definition.Range) ? position : throw new InvalidDataException("belongs to another range. Give each range its own name.");
-        }
-        catch (InvalidDataException damaged)
-        {
-            throw new ConsumerException($"{_definition.Subject} cannot start, because its position {damaged.Message} {_definition.Advice}");
-        }
     }
 
     private async Task<ConsumerReader> RegisterAsync(long revision)
@@ -201,9 +188,7 @@ internal sealed class ConsumerRun(Consumer consumer, IOwnerLease lease, byte[] i
                 var waited = consumer.Progress.WithoutCommit;
                 if (waited >= nextWarning)
                 {
-                    _definition.Warn(
-                        $"{_definition.Subject} is stuck: it has not committed the changes from revision {consumer.Progress.Oldest} on "
-                        + $"for {(long)waited.TotalSeconds} s.");
+                    _definition.Warn(consumer.StuckReport);
                     nextWarning = 2 * waited;
                 }
 

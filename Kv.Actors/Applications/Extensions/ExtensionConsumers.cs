@@ -12,8 +12,8 @@ internal sealed class ExtensionConsumers(ExtensionServices services, Action<Exce
 
     private ImmutableList<Consumer> _all = [];
 
-    /// <summary>The longest time for which one of them has had a change and has committed nothing.</summary>
-    public TimeSpan WithoutCommit => _all.Select(static consumer => consumer.Progress.WithoutCommit).DefaultIfEmpty().Max();
+    /// <summary>The one that has had a change and has committed nothing for the longest time; null without consumers.</summary>
+    public Consumer? Slowest => _all.MaxBy(static consumer => consumer.Progress.WithoutCommit);
 
     public void Start(ConsumerDefinition definition, Func<KvConsumerChange, KvConsumerContext, Task> handler, MessageDispatcher dispatcher)
     {

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Akka.Persistence;
 using Akka.Streams;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
@@ -58,6 +59,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         Receive<Terminated>(Ended);
         Receive<RaftView>(Led);
         Receive<UnhandledMessage>(WarnOfIgnored);
+        Receive<Error>(NoteError);
     }
 
     /// <inheritdoc/>
@@ -75,6 +77,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         }
 
         Context.System.EventStream.Subscribe(Self, typeof(UnhandledMessage));
+        Context.System.EventStream.Subscribe(Self, typeof(Error));
         Timers.StartPeriodicTimer(ExtensionsCommand.Check.Instance, ExtensionsCommand.Check.Instance, _checkInterval);
         foreach (var extension in _extensions.Values)
         {
@@ -185,7 +188,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         }
 
         var name = extension.Type.Name;
-        if (extension.Failure is { } failure)
+        if ((extension.Failure ?? (extension.IsStopping ? null : extension.LoggedFailure)) is { } failure)
         {
             var cause = failure is ActorInitializationException ? failure.GetBaseException() : failure;
             var pause = extension.Failed(MonotonicTime.Now(_services.Clock), cause.Message);
@@ -283,6 +286,15 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         foreach (var extension in _extensions.Values)
         {
             extension.Ask(now, Self);
+        }
+    }
+
+    private void NoteError(Error logged)
+    {
+        if (logged.Cause is not null && typeof(Eventsourced).IsAssignableFrom(logged.LogClass)
+            && _extensions.GetValueOrDefault(logged.LogClass.Name) is { } extension && extension.Type.Actor == logged.LogClass)
+        {
+            extension.LoggedFailure = logged.Cause;
         }
     }
 

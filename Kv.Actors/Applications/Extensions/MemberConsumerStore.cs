@@ -42,8 +42,17 @@ internal sealed class MemberConsumerStore(KvContext kv, ExtensionServices servic
 
     public async Task<long?> CommitAsync(EventStoreWrite write)
     {
-        var result = await kv.CommitAsync(new KvTxn { Request = EventStoreMessages.RequestOf(write) });
-        return result.Succeeded ? result.Revision : null;
+        var request = EventStoreMessages.RequestOf(write);
+        try
+        {
+            var result = await kv.CommitAsync(new KvTxn { Request = request });
+            return result.Succeeded ? result.Revision : null;
+        }
+        catch (KvException refusal) when (refusal.Error == KvError.RequestTooLarge)
+        {
+            throw new InvalidOperationException($"With the position they have {request.CalculateSize()} bytes, which is too large for one request "
+                + "(kv.limits.max-request-bytes). Write less for such a change.", refusal);
+        }
     }
 
     public Task<bool> IsCompactedAsync(ConsumerKeys keys, long revision, CancellationToken cancel) =>

@@ -60,6 +60,9 @@ internal sealed class RunningExtension
     /// <summary>The failure for which the actor is being stopped.</summary>
     public Exception? Failure { get; set; }
 
+    /// <summary>The exception that a persistent actor has just logged. It stops itself when it cannot recover or persist.</summary>
+    public Exception? LoggedFailure { get; set; }
+
     /// <summary>Whether the actor is being stopped because it should not run here any more.</summary>
     public bool IsStopping { get; set; }
 
@@ -97,28 +100,34 @@ internal sealed class RunningExtension
         }
     }
 
-    public void Answered() => _askedAt = null;
+    public void Answered() => (_askedAt, LoggedFailure) = (null, null);
 
     /// <summary>Updates the time for which it is stuck, and returns its problem; null if it has none.</summary>
     public ExtensionProblem? FindProblem(MonotonicTime now)
     {
         var unanswered = _askedAt is { } asked ? now.Since(asked) : TimeSpan.Zero;
-        var uncommitted = Context?.Consumers.WithoutCommit ?? TimeSpan.Zero;
+        var slowest = Context?.Consumers.Slowest;
+        var uncommitted = slowest?.Progress.WithoutCommit ?? TimeSpan.Zero;
         var stuckFor = unanswered > uncommitted ? unanswered : uncommitted;
         _stuck.Set((long)stuckFor.TotalSeconds);
 
         // Without an actor, it waits for its restart, or is no longer needed on this member.
         var isRecent = Actor is null ? now.Since(_failedAt) <= 2 * _longestPause : now.Since(_startedAt) <= _longestPause;
         var failures = _failuresInRow >= ManyFailures && isRecent ? _failuresInRow : 0;
-        var isStuck = stuckFor >= ConsumerProgress.StuckAfter;
-        return failures > 0 || isStuck ? new ExtensionProblem(Type.Name, failures, _error, isStuck ? stuckFor : TimeSpan.Zero) : null;
+        if (stuckFor < ConsumerProgress.StuckAfter)
+        {
+            return failures > 0 ? new ExtensionProblem(Type.Name, failures, _error, TimeSpan.Zero) : null;
+        }
+
+        return new ExtensionProblem(Type.Name, Failures: 0, uncommitted >= ConsumerProgress.StuckAfter ? slowest!.StuckReport : "", stuckFor);
     }
 
     /// <summary>Records that the actor has stopped, and releases the resources of its context.</summary>
     public void Ended()
     {
         Context?.End();
-        (Actor, Context, Failure, IsStopping, _askedAt) = (null, null, null, false, null);
+        (Actor, Context, Failure, IsStopping) = (null, null, null, false);
+        Answered();
         _running.Set(0);
     }
 }

@@ -54,10 +54,10 @@ internal static class QuietRecords
         return new QuietRevisions(consumer.CreatedAt, Math.Max(knownFrom, before + 1), newest < compaction ? kv.CurrentRevision + 1 : compaction);
     }
 
-    /// <summary>Whether the record tells nobody of a range that they may not read. A user can write any range into a position.</summary>
+    /// <summary>Whether no user can learn of changes in a range that the user may not read, by writing that range into a position.</summary>
     private static bool IsHarmless(AuthState auth, StoredConsumer consumer) => !auth.IsEnabled || auth.Users.Keys.All(user =>
         auth.FindAccess(user, out var access) == KvError.None
-        && (!access.CanRead(consumer.Keys.Quiet) || access.CanRead(consumer.Range.Key, consumer.Range.End)));
+        && (!access.CanWrite(consumer.Keys.Position) || access.CanRead(consumer.Range.Key, consumer.Range.End)));
 
     private static IEnumerable<StoredConsumer> FindConsumers(MvccRoot kv) =>
         kv.LiveAt(_allKeys, kv.CurrentRevision).Select(version => TryRead(kv, version)).OfType<StoredConsumer>().Take(MaxConsumers);

@@ -11,7 +11,7 @@ internal static class LimitRules
     /// <summary>A limit keeps up to a quarter for small clients, so it can refuse a large one below <see cref="NearlyFull"/>.</summary>
     public const double MayRefuse = 0.7;
 
-    public const string HistoryRisk = "even if a watcher, a tenant or an undo needs them";
+    public const string HistoryRisk = "even if a watcher, a consumer, a tenant or an undo needs them";
 
     private const string NeverCompacted = "never-compacted";
     private const double HotShare = 0.2, HotChanges = 600;

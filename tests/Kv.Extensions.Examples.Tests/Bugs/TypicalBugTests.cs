@@ -45,6 +45,9 @@ public sealed class TypicalBugTests
     public void A_write_that_is_not_awaited() => Check<NotAwaited>(_scenario, "FAULT this write is lost");
 
     [Fact]
+    public void A_subscription_that_begins_after_a_listing() => Check<ListThenSubscribe>(_scenario, "FAULT kill");
+
+    [Fact]
     public void A_retry_that_gives_up() => Check<GivesUp>(_scenario, "FAULT this write is lost");
 
     [Fact]
@@ -69,6 +72,10 @@ public sealed class TypicalBugTests
             Eventually = static state => state.Count(Actors.Model.KeyRange.Prefix("audit/")) == state.Get("config/color")?.Version,
             Compacts = false,
         }));
+
+    [Fact]
+    public void A_persistent_extension_is_restarted_after_its_writes_have_failed_for_long() =>
+        KvSimulation.Run<PersistentCopier>(_scenario with { Seeds = [7] });
 
     [Fact]
     public void The_invariant_sees_every_revision_as_it_was()
@@ -120,13 +127,25 @@ public sealed class TypicalBugTests
     }
 
     private static void Check<TExtension>(KvScenario scenario, string expected)
-        where TExtension : Worker
+        where TExtension : Akka.Actor.ActorBase
     {
         var found = Assert.Throws<ViolationException>(() => KvSimulation.Run<TExtension>(scenario));
         TestContext.Current.TestOutputHelper!.WriteLine(found.Message);
         Assert.Matches(@"seed (\d+): .*\nTo replay it, set Seeds = \[\1\]", found.Message);
         Assert.Matches($"(?s){expected}", found.Message);
         KvSimulation.Run<TExtension>(scenario with { Hocon = "fixed = true" });
+    }
+
+    [RunsOnLeader]
+    public sealed class PersistentCopier : Akka.Persistence.ReceivePersistentActor
+    {
+        public PersistentCopier(KvContext kv)
+        {
+            Command<KvChanges>(changes => Persist($"{changes.Items[0].Key}", key => RunTask(() => kv.CommitAsync(Create($"out/{key}")))));
+            kv.Subscribe(Self, Worker.Input, from: 1);
+        }
+
+        public override string PersistenceId => "copier";
     }
 
     public sealed class CarelessAuditTrail : Akka.Actor.ReceiveActor

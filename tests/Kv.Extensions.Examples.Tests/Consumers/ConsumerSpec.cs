@@ -251,6 +251,17 @@ public abstract class ConsumerSpec : ConsumerHarness
         Assert.Equal(position, $"{(await Store.GetAsync("kv-consumers/test/position"))?.Value}");
     }
 
+    [Fact]
+    public async Task An_instance_with_the_name_of_a_running_consumer_of_another_range_fails_instead_of_waiting()
+    {
+        Start(new Plan());
+        await PutAndWaitAsync("in/a");
+
+        var failure = await Start(new Plan(Prefix: "other/")).Failure.WaitAsync(Eventually.Limit);
+
+        Assert.EndsWith("belongs to another range. Give each range its own name.", failure, StringComparison.Ordinal);
+    }
+
     /// <summary>These values may never change.</summary>
     [Theory]
     [InlineData("""{"format":1,"start":"aW4v","end":"aW4w","next":2,"handled":1}""", "Put in/b, Put in/c")]

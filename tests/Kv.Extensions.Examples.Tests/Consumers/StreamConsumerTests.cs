@@ -150,6 +150,10 @@ public sealed class StreamConsumerTests : ConsumerSpec
         await Store.Auth.GrantPermissionAsync("shop", KvRange.Prefix(readable), KvAccess.Read);
         await Store.Auth.AddUserAsync("shop", "shop");
         await Store.Auth.GrantRoleAsync("shop", "shop");
+        await Store.Auth.AddRoleAsync("monitor");
+        await Store.Auth.GrantPermissionAsync("monitor", KvRange.Prefix("kv-consumers/"), KvAccess.Read);
+        await Store.Auth.AddUserWithoutPasswordAsync("monitor");
+        await Store.Auth.GrantRoleAsync("monitor", "monitor");
         await Store.Auth.EnableAsync();
         await using var root = new KvClient(new KvClientOptions { Endpoints = [Url], User = "root", Password = "root" });
         await using var shop = new KvClient(new KvClientOptions { Endpoints = [Url], User = "shop", Password = "shop" });
