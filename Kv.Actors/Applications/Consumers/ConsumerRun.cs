@@ -103,7 +103,18 @@ internal sealed class ConsumerRun(Consumer consumer, IOwnerLease lease, byte[] i
         return revision;
     }
 
-    public void End() => _ending.Cancel();
+    /// <summary>Cancels the handler's token. The callbacks on it are the application's code, and the caller may be a member's supervisor.</summary>
+    public void End()
+    {
+        try
+        {
+            _ending.Cancel();
+        }
+        catch (AggregateException failure)
+        {
+            _definition.Warn($"{_definition.Subject} has a callback on its cancellation token that has thrown: {failure.GetBaseException().Message}");
+        }
+    }
 
     /// <summary>Ends the run. The token stays usable, because a stream may still hold changes of this run.</summary>
     public void Dispose() => End();

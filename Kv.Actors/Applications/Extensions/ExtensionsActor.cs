@@ -188,7 +188,8 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         }
 
         var name = extension.Type.Name;
-        if ((extension.Failure ?? (extension.IsStopping ? null : extension.LoggedFailure)) is { } failure)
+        var logged = extension.IsStopping ? null : extension.LoggedFailure;
+        if ((extension.Failure ?? logged) is { } failure)
         {
             var cause = failure is ActorInitializationException ? failure.GetBaseException() : failure;
             var pause = extension.Failed(MonotonicTime.Now(_services.Clock), cause.Message);

@@ -70,7 +70,8 @@ internal sealed class MemberConsumerStore(KvContext kv, ExtensionServices servic
 
     public async IAsyncEnumerable<KeyChanges> FollowAsync(ConsumedRange range, long next, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var (keys, from) = (new KeyRange(range.Start, range.End), new Revision(next, 0));
+        var keys = new KeyRange(range.Start, range.End);
+        var from = new Revision(next, 0);
         while (true)
         {
             cancel.ThrowIfCancellationRequested();

@@ -86,7 +86,8 @@ internal sealed class RunningExtension
         var pause = hadRecovered ? _shortestPause : _pause;
         _pause = pause * 2 > _longestPause ? _longestPause : pause * 2;
         _failuresInRow = hadRecovered ? 1 : _failuresInRow + 1;
-        (_failedAt, _error) = (now, error[..Math.Min(error.Length, MaxErrorLength)]);
+        _failedAt = now;
+        _error = error[..Math.Min(error.Length, MaxErrorLength)];
         return pause;
     }
 

@@ -220,6 +220,25 @@ public abstract class ConsumerSpec : ConsumerHarness
     }
 
     [Fact]
+    public async Task A_waiting_handler_is_cancelled_when_the_position_is_deleted_although_a_callback_throws()
+    {
+        Start(new Plan { Handler = WaitOnceAsync });
+        await Store.PutAsync("in/a", "");
+        await Eventually.HoldsAsync(() => !Got.IsEmpty);
+
+        await Store.DeleteAsync("kv-consumers/test/position");
+        await PutAndWaitAsync("in/b");
+
+        Assert.Equal("Put in/a, Put in/a, Put in/b", GotText);
+
+        Task WaitOnceAsync(Change change, Writes writes)
+        {
+            writes.Ended.Register(static () => throw new FormatException("planted"));
+            return Got.Count == 1 ? new TaskCompletionSource().Task.WaitAsync(writes.Ended) : Task.CompletedTask;
+        }
+    }
+
+    [Fact]
     public async Task A_change_is_handled_again_if_another_client_writes_a_key_that_the_handler_has_read()
     {
         Start(new Plan { Handler = CountAndInterfereAsync });

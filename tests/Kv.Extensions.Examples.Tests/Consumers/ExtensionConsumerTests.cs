@@ -23,7 +23,8 @@ public sealed class ExtensionConsumerTests : ConsumerSpec
             new Writes(
                 async key => (await context.GetAsync(key))?.ToString(),
                 (key, value) => context.Put(key, value),
-                prefix => context.Delete(KeyRange.Prefix(prefix))));
+                prefix => context.Delete(KeyRange.Prefix(prefix)),
+                context.CancellationToken));
     }
 
     private sealed class ErrorReader : ReceiveActor

@@ -200,6 +200,7 @@ public sealed class StreamConsumerTests : ConsumerSpec
             new Writes(
                 async key => (await context.GetAsync(key))?.ToString(),
                 (key, value) => context.Put(key, value),
-                prefix => context.Delete(KvRange.Prefix(prefix))));
+                prefix => context.Delete(KvRange.Prefix(prefix)),
+                context.CancellationToken));
     }
 }
