@@ -93,12 +93,12 @@ public sealed class ReadmeFaultTests
             {
                 foreach (var key in (string[])[$"config/{written}", $"orders/{written}"])
                 {
-                    await Eventually.AnswersAsync(async () => await kv.TryPutAsync(key, new byte[bytes], seenRevision: 0) is null or > 0);
+                    await UntilAsync(async () => await kv.TryPutAsync(key, new byte[bytes], seenRevision: 0) is null or > 0);
                 }
             }
         }
 
-        Task UntilHandledAsync() => Eventually.AnswersAsync(
+        Task UntilHandledAsync() => UntilAsync(
             async () =>
             {
                 var last = await kv.GetAsync($"orders/{written - 1}", new KvReadOptions { KeysOnly = true });
@@ -132,6 +132,21 @@ public sealed class ReadmeFaultTests
         await node.StopAsync();
     }
 
+    /// <summary>Waits for a condition. A call that meets a member as it is killed counts as false.</summary>
+    private static Task UntilAsync(Func<Task<bool>> condition, Func<string>? details = null) => Eventually.HoldsAsync(
+        async () =>
+        {
+            try
+            {
+                return await condition();
+            }
+            catch (KvUnavailableException)
+            {
+                return false;
+            }
+        },
+        details);
+
     private static BackgroundProcess StartStream(ProcessCluster members, ConcurrentQueue<string> printed) => BackgroundProcess.Start(
         "dotnet", [Path.Combine(ExamplesFolder, "Kv.Readme.Examples.dll"), "stream", .. members.Urls], line =>
         {
@@ -144,12 +159,12 @@ public sealed class ReadmeFaultTests
     /// <summary>Waits until a lease of 10 s has expired, which is longer than that of a node.</summary>
     private static async Task UntilNodesHaveRenewedAsync(KvClient kv)
     {
-        await Eventually.AnswersAsync(async () =>
+        await UntilAsync(async () =>
         {
             await using var other = new KvClient([.. kv.Maintenance.Endpoints]);
             await other.PutAsync("timer", "", await other.GrantLeaseAsync(TimeSpan.FromSeconds(10)));
             return true;
         });
-        await Eventually.AnswersAsync(async () => await kv.GetAsync("timer") is null);
+        await UntilAsync(async () => await kv.GetAsync("timer") is null);
     }
 }

@@ -72,7 +72,7 @@ public abstract class ConsumerHarness : IAsyncLifetime
     {
         await _host.DisposeAsync();
         await StartMemberAsync();
-        await Eventually.AnswersAsync(async () => await Store.CountAsync("any") == 0);
+        await RevisionAsync();                                 // a read is repeated on a new connection, unlike a write
     }
 
     protected Task UntilValueAsync(string key, string value) =>
