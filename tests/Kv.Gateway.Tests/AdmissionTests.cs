@@ -57,8 +57,9 @@ public sealed class AdmissionTests
             SpaceError: nameof(KvError.NoSpace)),
     };
 
-    /// <summary>The protocols of status pages and of the operator's commands. Applications neither read nor write keys through them.</summary>
-    private static readonly string[] _administrative = ["StatusProtocol", "TenantProtocol", "UndoProtocol", "ImportProtocol", "DiagnosisProtocol"];
+    /// <summary>The protocols of status pages, of the operator's commands and of the disabled v2 API. No keys are read or written through them.</summary>
+    private static readonly string[] _administrative =
+        ["StatusProtocol", "TenantProtocol", "UndoProtocol", "ImportProtocol", "DiagnosisProtocol", "DisabledV2Protocol"];
 
     public static TheoryData<string> Ways => [.. _ways.Keys];
 
