@@ -13,7 +13,8 @@ namespace Kv.Extensions.Examples.Tests.Consumers;
 public sealed record Change(string Kind, string Key, ReadOnlyMemory<byte> Value, long Revision);
 
 /// <summary>A handler's context, likewise.</summary>
-public sealed record Writes(Func<string, Task<string?>> GetAsync, Action<string, ReadOnlyMemory<byte>> Put, Action<string> DeletePrefix, CancellationToken Ended)
+public sealed record Writes(
+    Func<string, Task<string?>> GetAsync, Action<string, ReadOnlyMemory<byte>> Put, Action<string> DeletePrefix, CancellationToken Ended)
 {
     public void PutText(string key, string value) => Put(key, System.Text.Encoding.UTF8.GetBytes(value));
 }
