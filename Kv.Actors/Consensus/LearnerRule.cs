@@ -9,8 +9,9 @@ namespace Kv.Actors.Replication;
 /// </remarks>
 internal static class LearnerRule
 {
-    /// <summary>Whether a member's role allows a call. A voter serves all of them.</summary>
-    public static bool Allows(RaftView member, CallKind call) => !member.IsLearner || call is CallKind.EtcdLocalRead or CallKind.EtcdV2 or CallKind.Consul;
+    /// <summary>Whether a member's role allows a call. A voter or a replica serves all of them.</summary>
+    public static bool Allows(RaftView member, CallKind call) =>
+        !member.IsLearner || member.IsReplica || call is CallKind.EtcdLocalRead or CallKind.EtcdV2 or CallKind.Consul;
 
     /// <summary>Returns the error for a call that the member's role does not allow, or none.</summary>
     public static KvError Check(RaftView member, CallKind call) => Allows(member, call) ? KvError.None : KvError.NotSupportedForLearner;

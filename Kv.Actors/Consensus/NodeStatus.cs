@@ -18,6 +18,7 @@ public sealed class NodeStatus
     private long _leaderChanges;
     private long _ticked;
     private long _leaderSince;
+    private long _writeTicks;
     private volatile Lineage _lineage = Lineage.None;
     private volatile Func<bool>? _isDataCurrent;
     private volatile RaftView _raft = new(0, RaftConfig.None, Role.Follower, IsSoleVoter: false, IsLearner: false);
@@ -136,6 +137,13 @@ public sealed class NodeStatus
     /// <summary>Whether the store has freed its keys for a leader's snapshot.</summary>
     internal bool HasReleasedKeys { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>The time of this member's log writes; zero if it has made none lately. Written by the Raft actor.</summary>
+    internal TimeSpan WriteTime
+    {
+        get => new(Volatile.Read(ref _writeTicks));
+        set => Volatile.Write(ref _writeTicks, value.Ticks);
+    }
+
     /// <summary>Makes <see cref="HasCurrentData"/> false until a condition holds.</summary>
     internal void WaitForData(Func<bool> isCurrent) => _isDataCurrent = isCurrent;
 
@@ -187,6 +195,9 @@ public sealed record RaftView(ulong Term, ulong Leader, Role Role, bool IsSoleVo
 {
     /// <summary>Whether a leader is known.</summary>
     public bool HasLeader => Leader != RaftConfig.None;
+
+    /// <summary>Whether this member runs with <c>kv.cluster.replica</c>, and is not a voter.</summary>
+    internal bool IsReplica { get; init; }
 
     /// <summary>Whether this member leads.</summary>
     public bool IsLeader => Role == Role.Leader;

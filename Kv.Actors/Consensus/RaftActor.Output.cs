@@ -243,7 +243,9 @@ internal sealed partial class RaftActor
     /// <summary>Reports the speed of this member's disk, and transfers leadership if it stays much slower than the followers' disks.</summary>
     private void CheckDiskSpeed(MonotonicTime now)
     {
-        if (_slowLeader.Tick(now, _core) is not { } successor)
+        var successor = _slowLeader.Tick(now, _core);
+        _setup.Member.Status.WriteTime = _slowLeader.RecentWriteTime(now, _core);
+        if (successor is null)
         {
             return;
         }

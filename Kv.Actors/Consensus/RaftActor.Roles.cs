@@ -67,7 +67,10 @@ internal sealed partial class RaftActor
     {
         var conf = _core.ConfState;
         StorageExtension.For(Context.System).MayWaitForDisk = IsSoleVoter;    // with other voters, heartbeats must not wait for this member's disk
-        var view = new RaftView(_core.Term, _core.Leader, _core.Role, IsSoleVoter, conf.IsMember(_core.Id) && !conf.IsVoter(_core.Id));
+        var view = new RaftView(_core.Term, _core.Leader, _core.Role, IsSoleVoter, conf.IsMember(_core.Id) && !conf.IsVoter(_core.Id))
+        {
+            IsReplica = _core.IsReplica,
+        };
         _setup.Member.Status.AloneSince = conf.Members.Length == 1 ? _core.Log.LastIndex : ulong.MaxValue;
         _setup.Member.Status.Publish(view);
         Context.System.EventStream.Publish(view);              // for extensions

@@ -261,6 +261,11 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             _schedule.Compacted();
         }
 
+        if (applied.Root.Members != _root?.Members)
+        {
+            _core.Replicas = [.. applied.Root.Members.Replicas.Select(static replica => replica.Id.Value)];
+        }
+
         var isNewTerm = state.Term > _applied.Term;
         (_applied, _root) = (state, applied.Root);
         _core.Applied(state.Index);

@@ -17,6 +17,9 @@ internal sealed class SlowLeaderDetector(TimeSpan timeout)
     /// <summary>The pause after a transfer. It keeps leadership from circling where a disk is slow only while its member leads.</summary>
     private static readonly TimeSpan _backoff = TimeSpan.FromMinutes(10);
 
+    /// <summary>The time for which a measurement counts as recent.</summary>
+    private static readonly TimeSpan _recent = TimeSpan.FromSeconds(5);
+
     private TimeSpan? _fastest;
     private MonotonicTime _periodEnd;
     private MonotonicTime _quietUntil;
@@ -32,6 +35,10 @@ internal sealed class SlowLeaderDetector(TimeSpan timeout)
 
     /// <summary>Records the duration of a write.</summary>
     public void Written(TimeSpan duration) => _fastest = _fastest < duration ? _fastest : duration;
+
+    /// <summary>Returns the disk's time; zero without a recent write, so that one slow write does not mark an idle member for good.</summary>
+    public TimeSpan RecentWriteTime(MonotonicTime now, RaftCore core) =>
+        now < _periodEnd.Plus(_recent) ? TimeSpan.FromMicroseconds(core.WriteMicroseconds) : TimeSpan.Zero;
 
     /// <summary>Updates the core's <see cref="RaftCore.WriteMicroseconds"/> once a second.</summary>
     /// <returns>The follower to transfer leadership to now; null for none.</returns>

@@ -22,6 +22,7 @@ public sealed class LeaseTable : ILeaseAttachments
 {
     private readonly ConcurrentDictionary<long, Entry> _leases = new(concurrencyLevel: 1, capacity: 31);
     private readonly CopyOnWriteLeases _pages = new();
+    private volatile ImmutableHashSet<long> _inherited = [];   // apart from the entries, because it is nearly always empty
 
     /// <summary>Leases that exist. O(1).</summary>
     public int Count => _pages.Count;
@@ -82,6 +83,7 @@ public sealed class LeaseTable : ILeaseAttachments
         }
 
         keys = entry.Keys;
+        _inherited = _inherited.Remove(lease.Value);
         var moved = _pages.RemoveAt(entry.Slot);
         if (!moved.IsNone)
         {
@@ -160,7 +162,25 @@ public sealed class LeaseTable : ILeaseAttachments
         _pages[entry.Slot] = _pages[entry.Slot] with { Owner = owner };
     }
 
-    private void Add(LeaseInfo lease) => _leases[lease.Id.Value] = new Entry(lease.TtlSeconds) { Slot = _pages.Add(lease), Owner = lease.Owner };
+    /// <summary>Returns a lease's <see cref="LeaseInfo.IsInherited"/>. Any thread may call it.</summary>
+    internal bool IsInherited(LeaseId lease) => _inherited.Contains(lease.Value);
+
+    /// <summary>Sets <see cref="LeaseInfo.IsInherited"/> for all leases.</summary>
+    internal void MarkAllInherited()
+    {
+        for (var slot = 0; slot < _pages.Count; slot++)
+        {
+            _pages[slot] = _pages[slot] with { IsInherited = true };
+        }
+
+        _inherited = [.. _leases.Keys];
+    }
+
+    private void Add(LeaseInfo lease)
+    {
+        _inherited = lease.IsInherited ? _inherited.Add(lease.Id.Value) : _inherited;
+        _leases[lease.Id.Value] = new Entry(lease.TtlSeconds) { Slot = _pages.Add(lease), Owner = lease.Owner };
+    }
 
     /// <summary>The keys attached to one lease: none, a single key, or an immutable set. Written by one thread, read by any.</summary>
     private sealed class Entry(long ttlSeconds)

@@ -10,6 +10,12 @@ public readonly record struct LeaseInfo(LeaseId Id, long TtlSeconds, long Remain
 {
     /// <summary>The id of the tenant whose user has granted the lease; 0 for none.</summary>
     internal int Owner { get; init; }
+
+    /// <summary>
+    /// Whether it is older than a recovery from a replica. The replica may have missed changes of its keys, such as a lock that was taken or released. So a
+    /// renewal revokes the lease, which tells its holder to start again. Without a renewal it expires as usual.
+    /// </summary>
+    internal bool IsInherited { get; init; }
 }
 
 /// <summary>Every lease at one moment. Immutable, readable from any thread.</summary>

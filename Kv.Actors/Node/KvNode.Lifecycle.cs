@@ -91,6 +91,11 @@ public sealed partial class KvNode
         }
 
         Status.ServedBefore = PublishedState.Current.AppliedIndex;     // its entry follows all that were committed before this run
+        if (await Replica.RegisterAsync().ConfigureAwait(false) is var refused and not KvError.None)
+        {
+            return refused;
+        }
+
         if (Settings.ForceNewCluster)
         {
             ForcedCluster.Done(_setup.Host.Disk, Settings);

@@ -9,6 +9,7 @@ using Kv.Actors.ContinuousBackups;
 using Kv.Actors.EventStore;
 using Kv.Actors.Extensions;
 using Kv.Actors.Integrity;
+using Kv.Actors.Leadership;
 using Kv.Actors.Lineages;
 using Kv.Actors.Membership;
 using Kv.Actors.Metrics;
@@ -17,6 +18,7 @@ using Kv.Actors.Peers;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Raft;
 using Kv.Actors.Repair;
+using Kv.Actors.Replicas;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 using Kv.Actors.Settings;
@@ -68,9 +70,12 @@ public sealed partial class KvNode : IAsyncDisposable
         _extensions = new ExtensionHost(_parts, Gate, plan.Extensions, areInCluster: plan.Cluster is not null);
         AkkaCluster = new AkkaClusterFeature(_parts, plan.Cluster, _extensions, Attach);
         Tenants = new TenantFeature(_parts, Gate);
+        Replica = new ReplicaFeature(_parts, _stopping.Token);
         _features =
         [
             new RepairFeature(_parts),
+            Replica,
+            new LeaderPriorityFeature(_parts),
             Backup,
             _integrity,
             new LineageFeature(_parts),
@@ -116,6 +121,9 @@ public sealed partial class KvNode : IAsyncDisposable
     public KvContext Context => _extensions.Context;
 
     internal ExtensionServices ExtensionServices => _extensions.Services;
+
+    /// <summary>The lag of this member if it is a replica.</summary>
+    internal ReplicaFeature Replica { get; }
 
     /// <summary>The parameters of the node's parts.</summary>
     internal NodeSetup Setup => _setup;
@@ -282,12 +290,12 @@ public sealed partial class KvNode : IAsyncDisposable
     internal Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write, ClientAccount client) =>
         WatchHubActor.OpenAsync(Actors.WatchHub, write, _setup.Shared.Executor, client);
 
-    /// <summary>Hands leadership over to another voter, and waits until this member follows it.</summary>
+    /// <summary>Hands leadership over to another voter, and waits until this member follows it. Leader priorities do not undo that for ten minutes.</summary>
     /// <returns>
     /// None; <see cref="KvError.NotLeader"/>; <see cref="KvError.BadLeaderTransferee"/> for a learner or an unknown member; or
     /// <see cref="KvError.LeaderTransferTimeout"/> when it was not done before <paramref name="cancel"/> or the request timeout.
     /// </returns>
-    public Task<KvError> TransferLeaderAsync(NodeId target, CancellationToken cancel) => _parts.Transfer.TransferAsync(target, cancel);
+    public Task<KvError> TransferLeaderAsync(NodeId target, CancellationToken cancel) => _parts.Transfer.MoveAsync(target, cancel);
 
     /// <summary>Writes a checkpoint now and waits until it is on disk.</summary>
     /// <exception cref="IOException">It could not be written.</exception>

@@ -3,6 +3,7 @@ using Kv.Actors.Bootstrap;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Metrics;
+using Kv.Actors.Replicas;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
 using Kv.Persistence.Io;
@@ -70,6 +71,16 @@ public sealed class MemberRecovery
     /// <summary>The member's stored identity; null if it is missing or damaged.</summary>
     internal MemberIdentity? Identity => IdentityFile.TryRead(_disk, _settings.DataDir);
 
+    /// <summary>Whether the data of <see cref="UseCurrent"/> is that of a replica.</summary>
+    internal bool IsReplica => Identity is { } identity && _current?.Members.IsReplica(identity.Member) == true;
+
+    /// <summary>Returns the time before which a replica has every acknowledged write; null if it is unknown.</summary>
+    internal DateTimeOffset? FindCompleteTime()
+    {
+        var saved = Identity is { } identity ? ReplicaFile.TryRead(_disk, _settings.DataDir, identity.Member) : null;
+        return saved?.Index <= _current?.AppliedIndex ? saved!.Time : null;
+    }
+
     /// <summary>Starts a read-only node on a copy of a stopped member's directory. It applies every log entry, committed or not.</summary>
     /// <param name="hocon">Settings that name the copy and no peer URLs to listen on.</param>
     /// <param name="salvagesLog">
@@ -130,7 +141,7 @@ public sealed class MemberRecovery
         var later = LaterBackups();
         var highest = later.Select(static backup => backup.Revision).Append(_current?.Kv.CurrentRevision ?? 0).Max();
         var firstRevision = BumpsRevision ? Lineage.RevisionAbove(highest, _clock.GetUtcNow().ToUnixTimeMilliseconds()) : 0;
-        var lineage = Lineage.None with { FirstRevision = firstRevision };
+        var lineage = Lineage.None with { FirstRevision = firstRevision, InheritsLeases = IsReplica };
         var setAside = SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set));
         lineage = BackupHistory.GiveUp(lineage.Replacing([.. setAside]), later);
         if (_current is { } state)

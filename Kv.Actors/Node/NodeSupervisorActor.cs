@@ -162,6 +162,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
                 Id = self,
                 ElectionTicks = settings.ElectionTicks,
                 PreVote = settings.PreVote,
+                IsReplica = settings.IsReplica,
                 MaxMessageBytes = settings.MaxAppendBytes,
                 MaxInflightBytes = settings.MaxInflightBytes,
                 MaxUnsyncedBytes = settings.MaxUnsyncedBytes,
@@ -289,6 +290,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
     private IActorRef StartPeers()
     {
         var (settings, setup, transport) = (_setup.Settings, _setup, _setup.Transport);
+        ReplicaRegistration.ServeTo(setup.Handlers);           // before any call arrives: without a handler, this member would pass for an older release
         var peers = new PeersSetup(setup.Member, setup.Shared, settings.Peers)
         {
             Forwards = new ForwardSequence(setup.Incarnations.Current),

@@ -239,7 +239,8 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     private void RaiseAlarmIfSpaceExceeded(ulong lastIndex)
     {
         var isExceeded = _machine.TakeSpaceExceeded();
-        if (isExceeded && IsNew(lastIndex))                    // a replay must not raise it again: it may have been disarmed since
+        // A replay must not raise it again, because it may have been disarmed since. A replica's quota must not stop the voters' writes.
+        if (isExceeded && IsNew(lastIndex) && !_setup.Member.Status.Raft.IsReplica)
         {
             _log.Warning("message exceeded backend quota; raising alarm", [("db-size-bytes", _machine.Store.Stats.SizeBytes)]);
             _setup.RaiseNoSpace();

@@ -58,6 +58,7 @@ internal sealed class ClusterDiagnosis(ProtocolContext context)
             { Name: "" } when !isConnected => MemberFacts.Starting,
             _ when !isConnected => MemberFacts.Unreachable,
             _ when member.Id.Value == node.Status.Raft.Leader => "leader",
+            { IsReplica: true } => "replica",
             { IsLearner: true } => "learner",
             _ => "follower",
         };
@@ -69,6 +70,7 @@ internal sealed class ClusterDiagnosis(ProtocolContext context)
         return new MemberFacts(member.Id, name, state, figures)
         {
             IsLearner = member.IsLearner,
+            IsReplica = member.IsReplica,
             IsIncapable = isConnected && report.IsIncapable,
             ClockOffset = report.ClockOffset,
             PeerUrls = member.PeerUrls,

@@ -70,6 +70,12 @@ internal sealed class OwnReport(ProtocolContext context, MetricsHistory history,
             }
         }
 
+        figures.IgnoresReplicaFlag = node.Settings.IsReplica && !node.Status.Raft.IsReplica;
+        if (node.Status.Raft.IsReplica)
+        {
+            figures.ReplicaLagSeconds = node.Replica.LagSeconds;
+        }
+
         if (history.SyncP99Ms is { } sync)
         {
             figures.SyncP99Ms = sync;

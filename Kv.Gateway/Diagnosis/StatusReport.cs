@@ -41,10 +41,12 @@ internal sealed record StatusReport(
         return new MemberRow($"{member.Id}", member.Name, member.State, health)
         {
             Learner = member.IsLearner,
+            Replica = member.IsReplica,
             HeardByOthers = member.IsHeardByOthers,
             LacksLeader = member.LacksLeader,
             Version = figures?.Version,
             Lag = facts.LagOf(member),
+            LagSeconds = member.LagSeconds,
             SyncP99Seconds = figures is { HasSyncP99Ms: true } ? figures.SyncP99Ms / 1000 : null,
             ResidentBytes = figures?.ResidentBytes,
             UptimeSeconds = figures?.UptimeMs / 1000,
@@ -56,6 +58,8 @@ internal sealed record StatusReport(
     {
         public bool Learner { get; init; }
 
+        public bool Replica { get; init; }
+
         /// <inheritdoc cref="MemberFacts.IsHeardByOthers"/>
         public bool HeardByOthers { get; init; }
 
@@ -65,6 +69,9 @@ internal sealed record StatusReport(
         public string? Version { get; init; }
 
         public long? Lag { get; init; }
+
+        /// <inheritdoc cref="MemberFacts.LagSeconds"/>
+        public double? LagSeconds { get; init; }
 
         public double? SyncP99Seconds { get; init; }
 

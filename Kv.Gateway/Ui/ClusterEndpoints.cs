@@ -220,6 +220,8 @@ internal sealed class ClusterEndpoints
         json.WriteString("state", facts.State);
         json.WriteString("version", figures?.Version);
         json.WriteNumber("lag", cluster.LagOf(facts));
+        json.WriteBoolean("replica", facts.IsReplica);
+        json.WriteNumber("lagMs", facts.LagSeconds * 1000);
         json.WriteNumber("roundTripMs", answers?.LongestMs);
         json.WriteNumber("lateSeconds", answers?.LateSeconds);
         json.WriteNumber("syncP99Ms", figures is { HasSyncP99Ms: true } ? figures.SyncP99Ms : (double?)null);

@@ -51,6 +51,9 @@ internal sealed class OutgoingSegments : IDisposable
     /// <summary>Length of the stream.</summary>
     public long Bytes { get; }
 
+    /// <summary>The segments in the stream.</summary>
+    public IReadOnlyList<SegmentInfo> Segments => _segments;
+
     /// <summary>Reads a part of the stream.</summary>
     /// <exception cref="IOException">A segment is damaged, or the disk is failing.</exception>
     public byte[] Read(long offset, int bytes)

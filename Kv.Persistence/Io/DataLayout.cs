@@ -25,6 +25,9 @@ internal static class DataLayout
     /// <summary>The time of each revision of the last day.</summary>
     public const string RevisionTimes = "kvactors-times";
 
+    /// <summary>The age of a replica's data.</summary>
+    public const string Replica = "kvactors-replica";
+
     /// <summary>Marker: the next start forces a new cluster.</summary>
     public const string ForceOrdered = "kvactors-force";
 

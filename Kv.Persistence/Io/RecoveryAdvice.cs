@@ -23,9 +23,12 @@ public static partial class RecoveryAdvice
         $"etcdctl member remove {member}; {SetAside(dataDir, walDir, "replaced")}; {Join(name, peerUrls)}";
 
     /// <summary>The commands that add a member that is not, or is no longer, part of the cluster.</summary>
-    public static string Join(string name = "NAME", IEnumerable<string>? peerUrls = null) =>
-        $"etcdctl member add {Quote(name)} --peer-urls={Quote(string.Join(',', peerUrls ?? ["URL"]))}; and start it with the flags that this prints, "
-        + "including --initial-cluster-state=existing";
+    public static string Join(string name = "NAME", IEnumerable<string>? peerUrls = null) => Join(name, peerUrls, isLearner: false);
+
+    /// <summary>The commands that add a voter or a learner.</summary>
+    internal static string Join(string name, IEnumerable<string>? peerUrls, bool isLearner) =>
+        $"etcdctl member add {Quote(name)}{(isLearner ? " --learner" : "")} --peer-urls={Quote(string.Join(',', peerUrls ?? ["URL"]))}; "
+        + "and start it with the flags that this prints, including --initial-cluster-state=existing";
 
     /// <summary>The command that moves a data directory's content aside, leaving the directory empty.</summary>
     /// <param name="walDir">The log's directory; null where it is in the data directory.</param>

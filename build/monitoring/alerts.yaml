@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no leader: writes wait"
           description: Fewer than half of the members can reach each other. Their logs name the members that they cannot reach, and why.
+      - alert: KvReplicaBehind
+        expr: kvactors_replica_lag_seconds > 60
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The data of the replica {{ $labels.instance }} is more than a minute old"
+          description: It is cut off from the voters, or too slow. A recovery from it would lose the later writes.
       - alert: KvPeerLost
         expr: etcd_network_active_peers == 0 and etcd_network_known_peers == 1
         for: 2m

@@ -9,6 +9,7 @@ internal static class ActorFolders
         "Consensus/Remoting", "Node", "Node/Bootstrap", "Node/Requests", "Node/Settings", "Tenants",
         "Applications/AkkaCluster", "Applications/Extensions", "Applications/Persistence", "Backup/Continuous", "Backup/Scheduled",
         "Maintenance/AutoCompaction", "Maintenance/Integrity", "Maintenance/Lineages", "Maintenance/Monitoring", "Maintenance/Repair", "Maintenance/Takeover",
+        "Maintenance/Leadership", "Maintenance/Replicas",
     ];
 
     /// <summary>Folders that group others by subject, and are no part of their namespaces.</summary>

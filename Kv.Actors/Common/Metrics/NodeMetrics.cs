@@ -95,6 +95,12 @@ public sealed class NodeMetrics
     /// <summary>Leadership transfers that this member began because its disk was slow.</summary>
     internal Counter SlowDiskTransfers { get; }
 
+    /// <summary>Leadership transfers that this member began because another has a higher priority.</summary>
+    internal Counter PriorityTransfers { get; }
+
+    /// <summary>The age of a replica's data.</summary>
+    internal Gauge ReplicaLag { get; }
+
     /// <summary>Number of segments in the newest checkpoint.</summary>
     internal Gauge Segments { get; }
 
@@ -379,6 +385,10 @@ public sealed class NodeMetrics
             "kvactors_differing_members_total", "CORRUPT alarms raised since this member started, each for a member whose data has diverged.");
         SlowDiskTransfers = registry.Counter(
             "kvactors_slow_disk_leader_transfers_total", "Leadership transfers that this member began because its disk was much slower than the others.");
+        PriorityTransfers = registry.Counter(
+            "kvactors_priority_leader_transfers_total", "Leadership transfers that this member began because another voter has a higher --leader-priority.");
+        ReplicaLag = registry.Gauge(
+            "kvactors_replica_lag_seconds", "Age of a replica's data: it has every write that is older. +Inf if that is unknown, and 0 on other members.");
         ReplacedMembers = registry.Counter("kvactors_replaced_members_total", "Members without usable data that this member replaced while it was the leader.");
         QuotaBytes = registry.Gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.");
 

@@ -82,6 +82,9 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Whether an automatic restore has started it on machines that the backup lists. A machine that is down may then have newer data.</summary>
     public bool MayHideNewerData { get; init; }
 
+    /// <summary>Whether it continues from a replica, so that the leases which it begins with cannot be renewed. Since data version 5.</summary>
+    public bool InheritsLeases { get; init; }
+
     /// <summary>Whether all initial members must have started before this lineage elects a leader.</summary>
     public bool WaitsForAllMembers => IsPending && MayHideNewerData;
 
@@ -177,7 +180,8 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
         other is not null
             && (Tag, Origin, FirstRevision, Cluster, CreatedAt, Token) == (
                 other.Tag, other.Origin, other.FirstRevision, other.Cluster, other.CreatedAt, other.Token)
-        && Ancestors.SequenceEqual(other.Ancestors) && Forks.SequenceEqual(other.Forks) && MayHideNewerData == other.MayHideNewerData;
+        && Ancestors.SequenceEqual(other.Ancestors) && Forks.SequenceEqual(other.Forks) && MayHideNewerData == other.MayHideNewerData
+        && InheritsLeases == other.InheritsLeases;
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Id, Basis);

@@ -17,7 +17,15 @@ internal abstract record MemberChange(NodeId Id)
     /// The learner limit of the proposing member. It is stored in the entry, so that members with different flags reach the same result. etcd uses each
     /// member's own flag and asks operators to keep them equal.
     /// </param>
-    public sealed record Add(ClusterMember Member, int MaxLearners = DefaultMaxLearners) : MemberChange(Member.Id);
+    public sealed record Add(ClusterMember Member, int MaxLearners = DefaultMaxLearners) : MemberChange(Member.Id)
+    {
+        /// <summary>Creates the addition of a member to a cluster whose replicas do not count towards the limit of learners.</summary>
+        public static Add To(MemberSet members, ClusterMember member, int maxLearners)
+        {
+            var limit = member.IsReplica ? int.MaxValue : (long)maxLearners + members.Replicas.Count();
+            return new Add(member, (int)Math.Min(limit, int.MaxValue));
+        }
+    }
 
     /// <summary>Promotes a learner to a voter.</summary>
     public sealed record Promote(NodeId Id) : MemberChange(Id);

@@ -20,6 +20,9 @@ public sealed record ClusterMember(
     /// <summary>The newest data version that the member's program supports: <see cref="Apply.DataVersion"/>.</summary>
     public int DataVersion { get; init; } = 1;
 
+    /// <summary>Whether it is a learner that serves clients, and that automatic membership leaves alone. Since data version 5.</summary>
+    internal bool IsReplica { get; init; }
+
     /// <summary><see cref="KeyMemoryBytes"/> as it is published and stored: positive from a member of 0.3.0, negated from later ones.</summary>
     /// <remarks>0.3.0 stops the cluster's writes at the lowest positive number, even a learner's. It stores a negative one, but ignores it.</remarks>
     internal long PublishedKeyMemory { get; init; }
@@ -48,6 +51,7 @@ public sealed record ClusterMember(
         {
             DataVersion = read.DataVersion ?? 1,
             PublishedKeyMemory = read.KeyMemoryBytes ?? 0,
+            IsReplica = read is { IsReplica: true, IsLearner: true },
         };
 
     internal MemberJson Record() => new(Id.Value, PeerUrls.IsDefault ? [] : PeerUrls)
@@ -57,6 +61,7 @@ public sealed record ClusterMember(
         ClientUrls = ClientUrls.IsDefaultOrEmpty ? null : ClientUrls,
         DataVersion = DataVersion == 1 ? null : DataVersion,
         KeyMemoryBytes = PublishedKeyMemory == 0 ? null : PublishedKeyMemory,
+        IsReplica = IsReplica ? true : null,
     };
 }
 
@@ -89,6 +94,15 @@ public sealed class MemberSet
 
     /// <summary>The voters by their limit for the memory of keys, the largest first.</summary>
     internal ImmutableArray<ClusterMember> VotersByKeyMemory { get; }
+
+    /// <summary>The voters and the plain learners, by ascending id.</summary>
+    internal IEnumerable<ClusterMember> WithoutReplicas => All.Where(static member => !member.IsReplica);
+
+    /// <summary>The replicas, by ascending id.</summary>
+    internal IEnumerable<ClusterMember> Replicas => All.Where(static member => member.IsReplica);
+
+    /// <summary>Whether a member is a replica.</summary>
+    internal bool IsReplica(NodeId id) => Find(id) is { IsReplica: true };
 
     /// <summary>The member with this id, or null.</summary>
     public ClusterMember? Find(NodeId id) => _members.GetValueOrDefault(id.Value);

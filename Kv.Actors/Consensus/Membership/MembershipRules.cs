@@ -76,7 +76,7 @@ internal static class MembershipRules
     {
         null => new MembershipResult(members, KvError.MemberNotFound),
         { IsLearner: false } => new MembershipResult(members, KvError.MemberNotLearner),
-        var learner => new MembershipResult(members.With(learner with { IsLearner = false }), KvError.None),
+        var learner => new MembershipResult(members.With(learner with { IsLearner = false, IsReplica = false }), KvError.None),
     };
 
     private static MembershipResult Remove(MemberSet members, MemberChange.Remove remove)

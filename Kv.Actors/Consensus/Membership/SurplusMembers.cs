@@ -8,6 +8,7 @@ namespace Kv.Actors.Membership;
 /// <remarks>
 /// Members of a StatefulSet are chosen by their ordinals. Otherwise, members that are already gone leave first, then those with the highest names, as in a
 /// StatefulSet. In that case no member is chosen while one is silent but may only be slow, because it could be mistaken for one that is gone.
+/// Replicas neither count nor leave.
 /// <code>
 ///  a b c d   2 wanted                      d c
 ///  a b c d   3 wanted, a gone              a
@@ -24,17 +25,18 @@ internal static class SurplusMembers
     /// <param name="silentFor">Returns the time since a member was last heard from; zero for this one.</param>
     public static ImmutableArray<ClusterMember> Find(MemberSet members, WantedMembers wanted, Func<NodeId, TimeSpan> silentFor)
     {
+        var counted = members.WithoutReplicas.ToList();
         if (wanted.HasNames)
         {
             return [.. InOrder(
-                members.All.Where(member => wanted.IsSurplus(WantedMembers.NameOf(member))), member => silentFor(member.Id) >= ReconfigHealthCheck.Settled)];
+                counted.Where(member => wanted.IsSurplus(WantedMembers.NameOf(member))), member => silentFor(member.Id) >= ReconfigHealthCheck.Settled)];
         }
 
-        var surplus = members.Count - wanted.Count;
+        var surplus = counted.Count - wanted.Count;
         return wanted.Count == 0 || surplus <= 0
-            || members.All.Any(member => silentFor(member.Id) is var silence && silence >= ReconfigHealthCheck.Settled && silence < Gone)
+            || counted.Exists(member => silentFor(member.Id) is var silence && silence >= ReconfigHealthCheck.Settled && silence < Gone)
             ? []
-            : [.. InOrder(members.All, member => silentFor(member.Id) >= Gone).Take(surplus)];
+            : [.. InOrder(counted, member => silentFor(member.Id) >= Gone).Take(surplus)];
     }
 
     private static IEnumerable<ClusterMember> InOrder(IEnumerable<ClusterMember> members, Func<ClusterMember, bool> isAway) => members

@@ -18,6 +18,9 @@ internal interface ISnapshotSource
     /// <summary>Approximate size in bytes.</summary>
     long AboutBytes { get; }
 
+    /// <summary>Size of its segments that the newest checkpoint no longer has. They take disk space until the source is released.</summary>
+    long ObsoleteBytes => 0;
+
     /// <summary>Bytes of the body that can be sent so far, and whether the body is complete.</summary>
     (long Bytes, bool IsWhole) Body { get; }
 

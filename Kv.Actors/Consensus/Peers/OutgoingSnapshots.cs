@@ -15,6 +15,9 @@ namespace Kv.Actors.Peers;
 /// <param name="incarnation">This incarnation of its process.</param>
 internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, NodeId self, Incarnation incarnation) : IDisposable
 {
+    /// <summary>Limit of the disk space that a transfer to replicas may keep from being freed.</summary>
+    public const long MaxObsoleteBytes = 64 << 20;
+
     private static readonly TimeSpan _offerAgain = TimeSpan.FromSeconds(1);
     private readonly Dictionary<ulong, OutgoingSnapshot> _snapshots = [];
     private readonly List<ISnapshotSource> _sources = [];
@@ -185,6 +188,15 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
         }
 
         return changed;
+    }
+
+    /// <summary>Removes the outdated files that only replicas are receiving. A replica keeps the segments that it has, and gets the rest from a newer one.</summary>
+    /// <returns>The transfers that failed with them.</returns>
+    public IReadOnlyList<OutgoingSnapshot> GiveUpOutdated(Func<NodeId, bool> isReplica, MonotonicTime now)
+    {
+        var ofReplicas = _sources.Where(source => SentFrom(source) is [_, ..] sent && sent.All(snapshot => isReplica(snapshot.Member)));
+        var outdated = ofReplicas.Where(static source => source.ObsoleteBytes > MaxObsoleteBytes).ToList();
+        return [.. outdated.SelectMany(source => GiveUp(source, "the replica receives too slowly, and continues with a newer snapshot", now))];
     }
 
     /// <summary>Closes the files.</summary>

@@ -86,6 +86,9 @@ public abstract record PeerMessage
 
         /// <summary>The name of a member without usable data: one that asks to be readmitted, or a pod on its first start.</summary>
         public string Name { get; init; } = "";
+
+        /// <summary>Whether it asks to be admitted as a replica.</summary>
+        internal bool IsReplica { get; init; }
     }
 
     /// <summary>The members of the cluster; the envelope has the cluster's id.</summary>
@@ -102,6 +105,9 @@ public abstract record PeerMessage
 
         /// <summary>Whether the sender may have missed that a member has served: <see cref="MemberListFreshness"/>.</summary>
         internal bool MayBeBehind { get; init; }
+
+        /// <summary>Whether the sender's release supports replicas.</summary>
+        internal bool KnowsReplicas { get; init; } = true;
     }
 
     /// <summary>Bytes that are not a valid message. They are counted and refused, regardless of the sender.</summary>

@@ -49,6 +49,18 @@ public enum PeerRpc : byte
 
     /// <summary>The member's clients and counters by tenant, as JSON; empty request. Since data version 4.</summary>
     TenantLoads = 14,
+
+    /// <summary>Asks whether the member supports replicas; empty request and response. Releases up to 0.4.0 do not answer this call or the later ones.</summary>
+    SupportsReplicas = 15,
+
+    /// <summary>Tells a replica that its data differs from that of the voters; empty request and response.</summary>
+    ReplicaDiffers = 16,
+
+    /// <summary>Reports a <c>LeaderCandidacy</c>. The leader's response is its reason to keep leadership, as UTF-8.</summary>
+    Candidacy = 17,
+
+    /// <summary>Tells the leader that an operator has chosen it; empty request and response.</summary>
+    KeepLeadership = 18,
 }
 
 /// <summary>The result of a call.</summary>

@@ -189,7 +189,12 @@ public static class PeerWire
                 return new PeerMessage.SnapshotAck(ack.Id.Memory, ack.Offset, (SnapshotState)ack.State, ack.Reason) { ReadsSegments = ack.ReadsSegments };
             case Proto.PeerEnvelope.MemberListRequestFieldNumber:
                 var members = Proto.MemberListRequest.Parser.ParseFrom(body);
-                return new PeerMessage.MemberListRequest([.. members.PeerUrls], members.Number) { Rejoins = members.Rejoins, Name = members.Name };
+                return new PeerMessage.MemberListRequest([.. members.PeerUrls], members.Number)
+                {
+                    Rejoins = members.Rejoins,
+                    Name = members.Name,
+                    IsReplica = members.IsReplica,
+                };
             case Proto.PeerEnvelope.MemberListResponseFieldNumber:
                 var belong = Proto.MemberListResponse.Parser.ParseFrom(body);
                 return new PeerMessage.MemberListResponse(
@@ -198,6 +203,7 @@ public static class PeerWire
                     Wait = belong.Wait,
                     SenderLineage = LineageJson.Parse(belong.Lineage),
                     MayBeBehind = belong.MayBeBehind,
+                    KnowsReplicas = belong.KnowsReplicas,
                 };
             default:
                 return new PeerMessage.Unreadable($"a message of kind {kind}, which this version does not know");
@@ -257,6 +263,7 @@ public static class PeerWire
                     Number = ask.Number,
                     Rejoins = ask.Rejoins,
                     Name = ask.Name,
+                    IsReplica = ask.IsReplica,
                 };
                 break;
             case PeerMessage.MemberListResponse members:
@@ -268,6 +275,7 @@ public static class PeerWire
                     Wait = members.Wait,
                     Lineage = members.SenderLineage.ToJson(),
                     MayBeBehind = members.MayBeBehind,
+                    KnowsReplicas = members.KnowsReplicas,
                 };
                 break;
             default:

@@ -366,9 +366,12 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     }
 
     /// <summary>Asks the leader to readmit a member without data. The response contains the new id once that is committed.</summary>
-    private void AskToRejoin(PeerMessage.MemberListRequest ask) =>
-        _setup.Handlers.AnswerAsync(PeerRpc.Rejoin, new Protos.Raft.MemberListRequest { PeerUrls = { ask.PeerUrls }, Name = ask.Name }.ToByteArray()).PipeTo(
+    private void AskToRejoin(PeerMessage.MemberListRequest ask)
+    {
+        var request = new Protos.Raft.MemberListRequest { PeerUrls = { ask.PeerUrls }, Name = ask.Name, IsReplica = ask.IsReplica };
+        _setup.Handlers.AnswerAsync(PeerRpc.Rejoin, request.ToByteArray()).PipeTo(
             Self, success: reply => new RejoinDecided(ask, Encoding.UTF8.GetString(reply.Body.Span)), failure: _ => new RejoinDecided(ask, ""));
+    }
 
     private void AnswerMembers(PeerMessage.MemberListRequest ask, string wait)
     {
@@ -383,8 +386,9 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     private IEnumerable<ClusterMember> PublishedMembers()
     {
         var published = _setup.Member.PublishedState.Current.Members;
-        return _members.All.Select(member =>
-            published.Find(member.Id) is { } known ? member with { Name = known.Name, ClientUrls = known.ClientUrls } : member);
+        return _members.All.Select(member => published.Find(member.Id) is { } known
+            ? member with { Name = known.Name, ClientUrls = known.ClientUrls, IsReplica = known.IsReplica && member.IsLearner }
+            : member);
     }
 
     private string Label(NodeId member) =>
@@ -431,7 +435,9 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
 
     private void CheckTimeouts()
     {
-        if (_refused.Instead(_peers.Count, Now) is { } instead)
+        var members = _setup.Member.PublishedState.Current.Members;
+        var others = _peers.Keys.Count(id => !members.IsReplica(new NodeId(id)));
+        if (_refused.Instead(others, Now) is { } instead)
         {
             Context.Parent.Tell(new NodeSupervisorCommand.RunsElsewhere(instead.At));
         }

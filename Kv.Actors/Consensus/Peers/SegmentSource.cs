@@ -29,6 +29,10 @@ internal sealed class SegmentSource : ISnapshotSource
     public long AboutBytes => _stream.Bytes;
 
     /// <inheritdoc/>
+    public long ObsoleteBytes =>
+        _stream.Segments.ExceptBy(_store.Newest.Select(static segment => segment.Name), static segment => segment.Name).Sum(static segment => segment.Bytes);
+
+    /// <inheritdoc/>
     public (long Bytes, bool IsWhole) Body => (_stream.Bytes, true);
 
     /// <inheritdoc/>

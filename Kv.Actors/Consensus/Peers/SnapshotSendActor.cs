@@ -203,6 +203,7 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
         }
 
         CarryOut(_snapshots.CheckTimeouts(Now));
+        CarryOut(_snapshots.GiveUpOutdated(_setup.Member.PublishedState.Current.Members.IsReplica, Now));
         OpenSource();
         if (_snapshots.IsIdle)
         {

@@ -50,6 +50,9 @@ public sealed record RaftConfig
     /// <summary>Whether a leader that applies its own removal or demotion becomes a follower at once.</summary>
     public bool StepDownOnRemoval { get; init; }
 
+    /// <summary>Whether this node serves clients while it is a learner. It must then notice the loss of its leader, as a voter does.</summary>
+    internal bool IsReplica { get; init; }
+
     /// <summary>Checks every bound.</summary>
     /// <exception cref="ArgumentException">A value is out of bounds; the message names it, with limit and actual.</exception>
     public void Validate()

@@ -260,6 +260,10 @@ public sealed partial class RaftCore
             _electionElapsed = 0;
             Campaign();
         }
+        else if (hasTimedOut && IsReplica && Leader != RaftConfig.None)
+        {
+            ForgetLeader();
+        }
     }
 
     private int DrawElectionTimeout() => _config.ElectionTicks + _random.NextInt(_config.ElectionTicks);

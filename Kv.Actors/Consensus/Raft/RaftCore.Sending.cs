@@ -1,8 +1,22 @@
+using System.Collections.Immutable;
+
 namespace Kv.Actors.Raft;
 
 /// <content>The leader's appends, snapshots and heartbeats.</content>
 public sealed partial class RaftCore
 {
+    /// <summary>The learners that are replicas. This only saves the leader messages, so the list may be out of date.</summary>
+    /// <remarks>
+    /// A replica can use an entry only once it is committed, and its acknowledgement decides nothing. So it gets the entry together with the commit index, in
+    /// one message, when the voters are done.
+    /// </remarks>
+    internal ImmutableArray<ulong> Replicas { get; set; } = [];
+
+    /// <summary>Whether this node is a replica, and has not been promoted.</summary>
+    internal bool IsReplica => _config.IsReplica && !_peers.Conf.IsVoter(_id);
+
+    private bool IsReplicaPeer(Progress peer) => peer.IsLearner && Replicas.Contains(peer.Id);
+
     /// <summary>Whether this leader has committed its whole log, and a follower would learn of that only from the next append or heartbeat.</summary>
     internal bool WithholdsCommit()
     {
@@ -68,7 +82,8 @@ public sealed partial class RaftCore
         LogSlice entries = default;
         if (peer.State != ProgressState.Replicate || !peer.Inflights.IsFull)
         {
-            entries = _log.Slice(peer.Next, _log.LastIndex, _config.MaxMessageBytes);
+            var last = IsReplicaPeer(peer) ? SendableCommit : _log.LastIndex;
+            entries = _log.Slice(peer.Next, last, _config.MaxMessageBytes);
         }
 
         if (entries.Count == 0 && !evenIfEmpty)
@@ -138,12 +153,13 @@ public sealed partial class RaftCore
         peer.BecomeSnapshot(_log.Snapshot.Index);
     }
 
-    private void BroadcastHeartbeat()
+    /// <param name="isForReads">Whether it only confirms reads, which replicas cannot do.</param>
+    private void BroadcastHeartbeat(bool isForReads = false)
     {
         var position = _reads.Seal();
         foreach (var peer in _peers.All)
         {
-            if (peer.Id == _id)
+            if (peer.Id == _id || (isForReads && IsReplicaPeer(peer)))
             {
                 continue;
             }

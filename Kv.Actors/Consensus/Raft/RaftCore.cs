@@ -400,7 +400,7 @@ public sealed partial class RaftCore
 
         if (_reads.HasUnsealed)
         {
-            BroadcastHeartbeat();
+            BroadcastHeartbeat(isForReads: true);
         }
 
         if (!_broadcastAppend)

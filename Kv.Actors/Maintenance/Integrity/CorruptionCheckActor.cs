@@ -86,6 +86,13 @@ internal sealed class CorruptionCheckActor : HandlerActor, IWithTimers
 
         foreach (var member in compared.Corrupt.Where(member => !_member.HasGivenUp && !_published.Current.Alarms.Contains(member, AlarmType.Corrupt)))
         {
+            if (_published.Current.Members.IsReplica(member))  // the alarm would stop the voters' writes
+            {
+                _log.Error("found data inconsistency: stopping the replica {0}{1}", member, compared.Where);
+                _hashes.StopReplica(member);
+                continue;
+            }
+
             _log.Error(
                 "found data inconsistency: raising the CORRUPT alarm for member {0}{1}{2}", member,
                 member.Value == 0 ? ", as there is no majority that agrees" : "", compared.Where);

@@ -38,7 +38,13 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
         compared.AddRange(
             asked.Zip(answers).Where(static other => other.Second is not null)
                 .Select(static other => (other.First.Id, other.Second!.Value, !other.First.IsLearner)));
-        var outvoted = CorruptionChecker.FindOutvoted(compared, members.All.Count(static each => !each.IsLearner));
+        var voters = members.All.Count(static each => !each.IsLearner);
+        var outvoted = CorruptionChecker.FindOutvoted([.. compared.Where(each => !members.IsReplica(each.Member))], voters);
+        if (outvoted is [])                                    // only then, so that a replica cannot put the voters' data in doubt
+        {
+            outvoted = CorruptionChecker.FindOutvoted(compared, voters);
+        }
+
         if (outvoted is null)
         {
             return null;                                       // too few members have answered; the next call repeats this slice

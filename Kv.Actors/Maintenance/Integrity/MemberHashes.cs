@@ -74,13 +74,16 @@ internal sealed class MemberHashes(IActorRef peers, MemberState state, Backgroun
         () => (state.PublishedState.FindHash(revision, out var hash, out var current), new MemberHash(state.Status.Self, hash, current)),
         CancellationToken.None);
 
-    /// <summary>Asks all other members for their hashes, and returns each member's hash or error.</summary>
+    /// <summary>Asks the other members for their hashes, and returns each member's hash or error. Replicas are only compared by slices.</summary>
     public async Task<IReadOnlyList<(NodeId Member, KvError Error, MemberHash Hash)>> AskAsync(long revision)
     {
         var request = new HashKVRequest { Revision = revision }.ToByteArray();
-        var asked = state.PublishedState.Current.Members.All.Where(member => member.Id != state.Status.Self).Select(member => AskAsync(member.Id, request));
-        return await Task.WhenAll(asked).ConfigureAwait(false);
+        var others = state.PublishedState.Current.Members.WithoutReplicas.Where(member => member.Id != state.Status.Self);
+        return await Task.WhenAll(others.Select(member => AskAsync(member.Id, request))).ConfigureAwait(false);
     }
+
+    /// <summary>Tells a replica that its data differs, so that it stops. If the call is lost, the next comparison repeats it.</summary>
+    public void StopReplica(NodeId replica) => _ = CallAsync(replica, PeerRpc.ReplicaDiffers, []);
 
     /// <summary>Asks a member for its hash of a slice; null if it runs an earlier release, lags behind, or has compacted the revision.</summary>
     public async Task<uint?> AskAsync(NodeId member, KeySlice slice)

@@ -8,11 +8,12 @@ using Kv.Actors.Node;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Raft;
 using Kv.Actors.Replication;
+using Kv.Actors.Requests;
 using Kv.Actors.Settings;
 
 namespace Kv.Actors.Repair;
 
-/// <summary>On the leader, admits processes without data: in place of the member that they were, or as a new member if the cluster should grow.</summary>
+/// <summary>On the leader, admits processes without data: in place of the member that they were, as a new member if the cluster should grow, or as a replica.</summary>
 /// <remarks>The process repeats its request until the member list shows its new id. Followers forward the request to the leader.</remarks>
 /// <param name="settings">The learner limit and the cluster size.</param>
 /// <param name="size">The desired members.</param>
@@ -30,17 +31,27 @@ internal sealed class MemberAdmission(
     private readonly MonotonicTime _started = MonotonicTime.Now(clock);
     private int _isAdding;
 
+    /// <summary>Prepares the cluster for its first replica.</summary>
+    public required ReplicaRegistration Replicas { get; init; }
+
     /// <summary>Registers the handler of the members' calls.</summary>
     public void ServeTo(PeerRpcHandlers handlers) => handlers.Serve(PeerRpc.Rejoin, AnswerAsync);
 
     private async Task<PeerReply> AnswerAsync(ReadOnlyMemory<byte> body)
     {
         var ask = MemberListRequest.Parser.ParseFrom(body.Span);
+
+        // Also on a follower, because a leader of an older release would ignore that the process is a replica.
+        if (ask.IsReplica && await Replicas.CheckMembersAsync(ask.PeerUrls).ConfigureAwait(false) is { } obstacle)
+        {
+            return new PeerReply(KvError.None, Encoding.UTF8.GetBytes(obstacle.Reason));
+        }
+
         var raft = member.Status.Raft;
         if (raft.IsLeader)
         {
             var name = WantedMembers.NameOf(new ClusterMember(default, ask.Name, [.. ask.PeerUrls], [], IsLearner: true));
-            var admission = await AdmitAsync(ask.PeerUrls, name).ConfigureAwait(false);
+            var admission = await AdmitAsync(NewLearner(ask.PeerUrls, ask.IsReplica), name).ConfigureAwait(false);
             return new PeerReply(KvError.None, admission is Admission.Wait wait ? Encoding.UTF8.GetBytes(wait.Reason) : []);
         }
 
@@ -60,8 +71,10 @@ internal sealed class MemberAdmission(
     }
 
     /// <summary>Admits a process, or says why it has to wait.</summary>
-    private async Task<Admission> AdmitAsync(IReadOnlyList<string> peerUrls, string name)
+    /// <param name="learner">The member that the process would become.</param>
+    private async Task<Admission> AdmitAsync(ClusterMember learner, string name)
     {
+        var peerUrls = learner.PeerUrls;
         var members = member.PublishedState.Current.Members;
         var here = members.All.FirstOrDefault(each => each.PeerUrls.Intersect(peerUrls).Any());
         if (here is not null && !InitialCluster.IsBootstrapped(here))
@@ -70,30 +83,37 @@ internal sealed class MemberAdmission(
         }
 
         var wanted = await size.ReadAsync(_sizeAge).ConfigureAwait(false);
-        if (wanted?.Includes(name) == false)
+        if (!learner.IsReplica && wanted?.Includes(name) == false)
         {
             return new Admission.Wait($"{name} is not among the {wanted.Count} members that {settings.Size} has");
         }
 
         if (here is not null)
         {
-            return Replace(
-                here, peerUrls, ReconfigHealthCheck.Settled,
-                $"member {here.Label} has to be silent for 5 s first. If this message stays, another process runs at that URL: stop it");
+            var stillHeard = $"member {here.Label} has to be silent for 5 s first. If this message stays, another process runs at that URL: stop it";
+            return await ReplaceAsync(here, learner, ReconfigHealthCheck.Settled, stillHeard).ConfigureAwait(false);
         }
 
         var url = string.Join(',', peerUrls);
         if (!settings.Size.IsGiven || members.IsLeftOut(peerUrls))
         {
-            return new Admission.Wait($"no member has the peer URL {url}: if it was removed, it has to be added again (etcdctl member add)");
+            return new Admission.Wait(learner.IsReplica
+                ? $"no member has the peer URL {url}: add the replica (etcdctl member add NAME --learner --peer-urls={url})"
+                : $"no member has the peer URL {url}: if it was removed, it has to be added again (etcdctl member add)");
         }
 
         if (name.Length > 0 && members.All.Where(each => each.Name == name).Take(2).ToList() is [var twin])
         {
-            return Replace(
-                twin, peerUrls, SurplusMembers.Gone,
-                $"member {twin.Label} has the name {name} too: give this member another name. If that machine is lost, "
-                    + "wait until it has been silent for a minute");
+            var clash = $"member {twin.Label} has the name {name} too: give this member another name";
+            var twinHeard = $"{clash}. If that machine is lost, wait until it has been silent for a minute";
+            return twin.IsReplica == learner.IsReplica
+                ? await ReplaceAsync(twin, learner, SurplusMembers.Gone, twinHeard).ConfigureAwait(false)
+                : new Admission.Wait(clash);
+        }
+
+        if (learner.IsReplica)
+        {
+            return await AddAsync(learner).ConfigureAwait(false);
         }
 
         if (wanted is null)
@@ -101,18 +121,19 @@ internal sealed class MemberAdmission(
             return new Admission.Wait($"{settings.Size} cannot be read");
         }
 
-        if (!wanted.HasNames && members.Count >= wanted.Count)
+        var counted = members.WithoutReplicas.Count();
+        if (!wanted.HasNames && counted >= wanted.Count)
         {
             return new Admission.Wait(
-                $"the cluster has {members.Count} members, and --cluster-size is {wanted.Count}: "
+                $"the cluster has {counted} members, and --cluster-size is {wanted.Count}: "
                 + "if one of them is lost for good, remove it (etcdctl member remove); to have one more, raise the number");
         }
 
-        return await AddAsync(NewLearner(peerUrls)).ConfigureAwait(false);
+        return await AddAsync(learner).ConfigureAwait(false);
     }
 
     /// <summary>Replaces a member that has been silent for long enough.</summary>
-    private Admission Replace(ClusterMember lost, IReadOnlyList<string> peerUrls, TimeSpan silence, string stillHeard)
+    private async Task<Admission> ReplaceAsync(ClusterMember lost, ClusterMember learner, TimeSpan silence, string stillHeard)
     {
         var heard = member.Connected.LastHeard(lost.Id) ?? (silence > ReconfigHealthCheck.Settled ? _started : null);
         if (lost.Id == member.Status.Self || (heard is { } last && MonotonicTime.Now(clock).Since(last) < silence))
@@ -125,19 +146,26 @@ internal sealed class MemberAdmission(
             return _unhealthy;
         }
 
-        if (CheckLearnerLimit(except: lost.Id) is { } full)
+        // A replica that has lost its flag along with its data must not become a voter either.
+        var successor = learner with { IsReplica = learner.IsReplica || lost.IsReplica };
+        if (CheckLearnerLimit(successor, except: lost.Id) is { } full)
         {
             return full;
         }
 
-        replace(lost.Id, NewLearner(peerUrls));
+        if (await PrepareAsync(successor).ConfigureAwait(false) is { } unprepared)
+        {
+            return unprepared;
+        }
+
+        replace(lost.Id, successor);
         return new Admission.Started();
     }
 
     /// <summary>Adds one member at a time.</summary>
     private async Task<Admission> AddAsync(ClusterMember learner)
     {
-        if (CheckLearnerLimit(except: default) is { } full)
+        if (CheckLearnerLimit(learner, except: default) is { } full)
         {
             return full;
         }
@@ -154,6 +182,11 @@ internal sealed class MemberAdmission(
 
         try
         {
+            if (await PrepareAsync(learner).ConfigureAwait(false) is { } unprepared)
+            {
+                return unprepared;
+            }
+
             var added = await membership.AddLearnerAsync(learner).ConfigureAwait(false);
             return added.Error == KvError.None ? new Admission.Started() : new Admission.Wait($"the cluster refused to add it: {added.Error}");
         }
@@ -163,17 +196,21 @@ internal sealed class MemberAdmission(
         }
     }
 
-    private Admission.Wait? CheckLearnerLimit(NodeId except) =>
-        member.PublishedState.Current.Members.All.Count(each => each.IsLearner && each.Id != except) >= settings.MaxLearners
+    /// <summary>The first replica ends the way back to older releases, so this is the last step before it is added.</summary>
+    private async Task<Admission.Wait?> PrepareAsync(ClusterMember added) =>
+        added.IsReplica && await Replicas.EnableAsync().ConfigureAwait(false) is { } obstacle ? new Admission.Wait(obstacle.Reason) : null;
+
+    private Admission.Wait? CheckLearnerLimit(ClusterMember added, NodeId except) =>
+        !added.IsReplica && member.PublishedState.Current.Members.WithoutReplicas.Count(each => each.IsLearner && each.Id != except) >= settings.MaxLearners
             ? new Admission.Wait(
                 $"a member joins as a learner, and the cluster has reached its limit of learners (--max-learners={settings.MaxLearners}): "
                 + "promote or remove one, or raise the limit")
             : null;
 
-    private ClusterMember NewLearner(IReadOnlyList<string> peerUrls)
+    private ClusterMember NewLearner(IReadOnlyList<string> peerUrls, bool isReplica)
     {
         ImmutableArray<string> urls = [.. peerUrls.Order(StringComparer.Ordinal)];
-        return new ClusterMember(MemberIds.Added(urls, clock.GetUtcNow().ToUnixTimeSeconds()), "", urls, [], IsLearner: true);
+        return new ClusterMember(MemberIds.Added(urls, clock.GetUtcNow().ToUnixTimeSeconds()), "", urls, [], IsLearner: true) { IsReplica = isReplica };
     }
 
     /// <summary>The leader's answer to a request for admission.</summary>

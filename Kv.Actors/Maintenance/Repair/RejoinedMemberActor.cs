@@ -21,7 +21,7 @@ internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
     /// <summary>Creates the actor, which sends its first request after a second.</summary>
     public RejoinedMemberActor(MembershipService membership, NodeSetup setup)
     {
-        (_membership, _member, _staysLearner) = (membership, setup.Member, setup.Identity.StaysLearner);
+        (_membership, _member, _staysLearner) = (membership, setup.Member, setup.Identity.StaysLearner || setup.Settings.IsReplica);
         Receive<Ask>(_ => AskForVote());
         Receive<Answered>(_ => AskLater());                    // the leader refuses until this member has most of its log
     }
@@ -52,7 +52,7 @@ internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
         }
 
         _wasLearner = self.IsLearner;
-        if (self.IsLearner && !_staysLearner)
+        if (self is { IsLearner: true, IsReplica: false } && !_staysLearner)
         {
             _membership.PromoteAsync(self.Id).PipeTo(Self, success: static _ => Answered.Instance, failure: static _ => Answered.Instance);
         }

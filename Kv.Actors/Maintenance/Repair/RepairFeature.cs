@@ -29,7 +29,11 @@ internal sealed class RepairFeature(RunningCore node) : NodeFeature
 
         node.TopLevel.Start(ActorProps.Of(() => new DivergedMemberActor(setup)), "differing-member");
         var size = new ClusterSize(settings.Size, setup.Host, node.Logger(nameof(ClusterSize)));
-        new MemberAdmission(settings, setup.Member, size, membership, Replace, setup.AskLeader(node.Actors), setup.Shared.Clock).ServeTo(setup.Handlers);
+        var admission = new MemberAdmission(settings, setup.Member, size, membership, Replace, setup.AskLeader(node.Actors), setup.Shared.Clock)
+        {
+            Replicas = new ReplicaRegistration(setup, node.Actors),
+        };
+        admission.ServeTo(setup.Handlers);
         if (settings.Size.IsGiven)
         {
             var removal = _removal = new SurplusRemoval(setup, size, membership, node.Transfer, node.Actors.Peers, node.Logger(nameof(SurplusRemoval)));
@@ -42,5 +46,5 @@ internal sealed class RepairFeature(RunningCore node) : NodeFeature
     public override Task StopAsync() => _removal is not null && !node.Setup.Ended.Task.IsCompleted ? _removal.LeaveAsync() : Task.CompletedTask;
 
     private void Replace(NodeId lost, ClusterMember learner) =>
-        node.Actors.Raft.Tell(new RaftCommand.Replace(lost, learner, node.Setup.Settings.MaxLearners), ActorRefs.NoSender);
+        node.Actors.Raft.Tell(new RaftCommand.Replace(lost, learner, node.Membership.AdditionOf(learner).MaxLearners), ActorRefs.NoSender);
 }

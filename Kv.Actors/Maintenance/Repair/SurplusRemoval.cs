@@ -65,7 +65,7 @@ internal sealed class SurplusRemoval(
 
         log.Info(
             "removing a surplus member: {0} ({1}): the cluster should have {2} members and has {3}",
-            next.Id, WantedMembers.NameOf(next), wanted.Count, members.Count);
+            next.Id, WantedMembers.NameOf(next), wanted.Count, members.WithoutReplicas.Count());
         _lastWarning = "";
         return (await membership.RemoveSurplusAsync(next.Id).ConfigureAwait(false)).Ok;
     }
@@ -74,6 +74,11 @@ internal sealed class SurplusRemoval(
     /// <returns>Completes when the member is removed or may stay. If Kubernetes kills the process first, the leader removes the member later.</returns>
     public async Task LeaveAsync()
     {
+        if (setup.Member.Status.Raft.IsReplica)
+        {
+            return;
+        }
+
         if (!size.HasNames || await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false) is not { } wanted || !wanted.IsSurplus(setup.Settings.Name))
         {
             return;
@@ -92,12 +97,16 @@ internal sealed class SurplusRemoval(
     }
 
     /// <summary>A member that has applied its own removal may see one member too. It must go on waiting until it has recorded that.</summary>
-    private bool IsOnlyMember() => setup.Member.PublishedState.Current.Members is { Count: <= 1 } members && !members.WasRemoved(setup.Member.Status.Self);
+    private bool IsOnlyMember()
+    {
+        var members = setup.Member.PublishedState.Current.Members;
+        return members.WithoutReplicas.Count() <= 1 && !members.WasRemoved(setup.Member.Status.Self);
+    }
 
     /// <summary>Finds a connected member that has a different cluster size or does not answer; null if all agree.</summary>
     private async Task<string?> FindOtherSizeAsync(MemberSet members)
     {
-        foreach (var other in members.All.Where(each => setup.Member.Connected.ConnectedSince(each.Id) is not null).ToList())
+        foreach (var other in members.WithoutReplicas.Where(each => setup.Member.Connected.ConnectedSince(each.Id) is not null).ToList())
         {
             var reply = await Ask(other.Id).ConfigureAwait(false);
             var said = Encoding.UTF8.GetString(reply.Body.Span);

@@ -246,7 +246,9 @@ internal sealed partial class RequestGate
         turn?.Count(requests: 0, refusals: refusal.IsOfTenant ? 1 : 0);
         turn?.Dispose();
         Report(write.Requester, refusal);
-        if (refusal == Refusal.Quota)                          // the store raises the alarm for memory itself
+
+        // The store raises the alarm for memory itself. A replica's quota limits only its own clients.
+        if (refusal == Refusal.Quota && !_setup.Member.Status.Raft.IsReplica)
         {
             await _setup.Proposer.RaiseNoSpaceAsync().ConfigureAwait(false);
         }

@@ -26,6 +26,11 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
             return new StartPlan.Refuse(new DirectoryNotFoundException("this member holds no data"));
         }
 
+        if (settings.IsReplica)
+        {
+            return peers.ForJoin is { } reply ? AsReplica(reply) : new StartPlan.Gather(StartStep.AskToJoin);
+        }
+
         var isListed = settings.InitialMembers.Any(member => member.Name == settings.Name);
         if (CheckFlags(isListed) is { } wrong)
         {
@@ -167,6 +172,32 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
         }
 
         return Restores ? JoinRestored(self, answer) : new StartPlan.Bootstrap(initial with { Lineage = answer.SenderLineage }, IncarnationRecord.LateStart);
+    }
+
+    /// <summary>Decides for a replica. It only ever joins, so it may have the voters' flags.</summary>
+    private StartPlan AsReplica(PeerAnswers.JoinReply reply)
+    {
+        if (reply.List is not { } answer)
+        {
+            return new StartPlan.Refuse(reply.AskedUrls.Count == 0 ? StartMessages.ReplicaAlone(settings) : StartMessages.NoAnswer(reply.AskedUrls, null));
+        }
+
+        if (!answer.KnowsReplicas)
+        {
+            return new StartPlan.Refuse(StartMessages.ReplicaNeedsUpdate(MemberLists.SenderOf(answer)));
+        }
+
+        if (MemberLists.FindSelf(answer, settings) is not { } self)
+        {
+            return settings.ManagesMembers ? RejoinAsNewMember() : new StartPlan.Refuse(StartMessages.ReplicaNotAdded(settings));
+        }
+
+        if (InitialCluster.IsBootstrapped(self))
+        {
+            return settings.ManagesMembers ? RejoinWithoutData() : new StartPlan.Refuse(StartMessages.HasServed(self.Id, settings));
+        }
+
+        return self.IsLearner ? new StartPlan.Join(NewIdentity.FromAnswer(self, answer)) : new StartPlan.Refuse(StartMessages.ReplicaIsVoter(self.Id, settings));
     }
 
     /// <summary>Decides for a member that cannot create a cluster.</summary>

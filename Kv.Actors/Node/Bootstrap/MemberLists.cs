@@ -26,4 +26,8 @@ internal static class MemberLists
 
         return !earlier.RemovedIds.Contains(self.Id.Value) && !earlier.Members.Any(member => member.Id == self.Id);
     }
+
+    /// <summary>Names the member that has sent a list.</summary>
+    public static string SenderOf(PeerMessage.MemberListResponse answer) =>
+        answer.Members.FirstOrDefault(member => member.Id == answer.From)?.Label ?? answer.From.ToString();
 }

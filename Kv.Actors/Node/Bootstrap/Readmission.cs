@@ -44,20 +44,25 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
 
         log.Warning("this member asks the cluster to admit it without data: {0}", reason);
         _leaderSeen = host.Clock.GetTimestamp();
-        var ask = peers.Question with { Rejoins = true, Name = settings.Name, Cluster = old?.Cluster ?? default };
+        var ask = peers.Question with { Rejoins = true, Name = settings.Name, Cluster = old?.Cluster ?? default, IsReplica = settings.IsReplica };
         var patience = settings.Size.IsGiven ? Timeout.InfiniteTimeSpan : _timeout;        // members join one at a time, and each first copies the data
         var answer = await peers.AskAsync(ask, message => EndsWait(message, old), patience).ConfigureAwait(false);
         if (answer is null)
         {
             throw new InvalidDataException(
                 $"{reason}. The cluster has not admitted this member within {_timeout.TotalMinutes:0} minutes: {_wait}. To replace it by hand: "
-                + RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, name: settings.Name, peerUrls: settings.AdvertisePeerUrls));
+                + StartMessages.Replace(settings));
+        }
+
+        if (RefusesReplica(answer))
+        {
+            throw new InvalidDataException(StartMessages.ReplicaNeedsUpdate(MemberLists.SenderOf(answer)));
         }
 
         if (IsUnrelated(answer, old))
         {
             throw new InvalidDataException(
-                $"{reason}. The cluster of {Sender(answer)} was bootstrapped empty and does not have this member's data, which may be the last copy. "
+                $"{reason}. The cluster of {MemberLists.SenderOf(answer)} was bootstrapped empty and does not have this member's data, which may be the last copy. "
                 + $"Save it first: {save}. "
                 + $"To continue with it, stop that cluster and run kvactors recover here. To give it up: "
                 + $"{RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "replaced")}");
@@ -65,18 +70,14 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
 
         var self = MemberLists.FindSelf(answer, settings)!;
         log.Info("the cluster has admitted this member: its new id is {0}", self.Id);
-        return NewIdentity.FromAnswer(self, answer) with
-        {
-            Rejoined = true,
-            StaysLearner = !settings.Size.IsGiven && ReadmissionMarkers.WasLearner(host.Disk, settings.DataDir),
-        };
+        var wasPlainLearner = !settings.Size.IsGiven && ReadmissionMarkers.WasLearner(host.Disk, settings.DataDir);
+        return NewIdentity.FromAnswer(self, answer) with { Rejoined = true, StaysLearner = settings.IsReplica || self.IsReplica || wasPlainLearner };
     }
+
+    private bool RefusesReplica(PeerMessage.MemberListResponse answer) => settings.IsReplica && !answer.KnowsReplicas;
 
     private static bool IsUnrelated(PeerMessage.MemberListResponse answer, MemberIdentity? old) =>
         old is { Lineage.IsPending: false } && answer.SenderLineage.Origin == LineageOrigin.Bootstrap && !old.Lineage.Matches(answer.Lineage);
-
-    private static string Sender(PeerMessage.MemberListResponse answer) =>
-        answer.Members.FirstOrDefault(member => member.Id == answer.From)?.Label ?? answer.From.ToString();
 
     private bool EndsWait(PeerMessage message, MemberIdentity? old)
     {
@@ -85,7 +86,7 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
             return false;
         }
 
-        if (IsUnrelated(answer, old))
+        if (IsUnrelated(answer, old) || RefusesReplica(answer))
         {
             return true;
         }
@@ -109,7 +110,7 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
         else if (host.Clock.GetElapsedTime(_leaderSeen) >= PeerQuestions.JoinTimeout)
         {
             _leaderSeen = host.Clock.GetTimestamp();
-            _wait = $"member {Sender(answer)} has data, but its cluster has no leader, or the leader lacks --manage-members. "
+            _wait = $"member {MemberLists.SenderOf(answer)} has data, but its cluster has no leader, or the leader lacks --manage-members. "
                 + "If the data of a majority is gone for good, stop that member and run kvactors recover there";
             log.Warning("this member waits to be admitted: {0}", _wait);
         }

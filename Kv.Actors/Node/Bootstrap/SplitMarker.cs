@@ -16,7 +16,7 @@ internal static class SplitMarker
         var wal = settings.WalDir;
         var join = settings.ManagesMembers
             ? $"{RecoveryAdvice.SetAside(data, wal, "replaced")}, and start {settings.Name} again"
-            : RecoveryAdvice.Replace(data, wal, name: settings.Name, peerUrls: settings.AdvertisePeerUrls);
+            : StartMessages.Replace(settings);
         var sides = own.Id == other.Lineage.Id
             ? $"{settings.Name} runs on an old volume from when it was the only voter, and the cluster of member {other.Self.Label} has grown since"
             : $"{settings.Name} has data of lineage {own.Description}, and member {other.Self.Label} has data of lineage {other.Lineage.Description}";

@@ -1,3 +1,4 @@
+using Kv.Actors.Apply;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
@@ -74,7 +75,28 @@ internal static class StartMessages
         static string NameOrId(ClusterMember member) => member.Name.Length > 0 ? member.Name : $"{member.Id}";
     }
 
-    private static string Join(KvSettings settings) => RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls);
+    /// <summary>A replica has no member to ask.</summary>
+    public static string ReplicaAlone(KvSettings settings) =>
+        $"a replica cannot start a cluster, and no other member has contacted it: list the voters in --initial-cluster. To add it: {Join(settings)}";
+
+    /// <summary>The cluster has no member with a replica's peer URLs.</summary>
+    public static string ReplicaNotAdded(KvSettings settings) => $"this replica is not in the cluster's member list: {Join(settings)}";
+
+    /// <summary>The cluster has a voter at a replica's peer URLs.</summary>
+    public static string ReplicaIsVoter(NodeId member, KvSettings settings) =>
+        $"this member has --replica, but the cluster lists it as a voter, so its quorum counts on it. Start it without --replica. "
+        + $"To make it a replica instead: etcdctl member remove {member}; {Join(settings)}";
+
+    /// <summary>A member's release does not support replicas.</summary>
+    public static string ReplicaNeedsUpdate(string member) =>
+        $"--replica needs release {DataVersion.FirstReleaseOf(DataVersion.HasReplicas)} or later on all members: update member {member} first";
+
+    /// <summary>The commands that replace this member with a new one of the same kind.</summary>
+    /// <param name="member">Its id.</param>
+    public static string Replace(KvSettings settings, string member = "ID") =>
+        $"etcdctl member remove {member}; {RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "replaced")}; {Join(settings)}";
+
+    private static string Join(KvSettings settings) => RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls, isLearner: settings.IsReplica);
 
     private static string NotRestored(string? why) => why is null ? "" : $". This member restores no backup: {why}";
 }

@@ -57,8 +57,7 @@ internal static class StorageVerifier
         catch (DamagedFileException damage)
         {
             StorageExtension.For(system).TakeLog()?.Dispose();
-            var replace = RecoveryAdvice.Replace(
-                settings.DataDir, settings.WalDir, identity?.Member.ToString() ?? "ID", settings.Name, settings.AdvertisePeerUrls);
+            var replace = StartMessages.Replace(settings, identity?.Member.ToString() ?? "ID");
             throw new DamagedFileException(
                 damage.File, damage.Offset,
                 $"{damage.Reason}. This member has no other copy of its content. If the other members of the cluster are serving, replace this member: "

@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 using Kv.Actors.State;
@@ -125,6 +127,13 @@ public sealed class LeaseClient
             if (index > confirmed.Value.AppliedIndex)
             {
                 batch.Deferred.Add(lease);
+                continue;
+            }
+
+            if (Keys.IsInherited(lease))
+            {
+                _ = RevokeInheritedAsync(lease);
+                batch.Ended.Add(lease);
                 continue;
             }
 
@@ -260,8 +269,22 @@ public sealed class LeaseClient
         }
     }
 
+    /// <summary>Answers the renewal of a lease that <see cref="LeaseInfo.IsInherited"/>, once its keys are deleted.</summary>
+    private async Task<KeepAliveReply> RevokeInheritedAsync(LeaseId lease)
+    {
+        var request = new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } };
+        var revoked = await _setup.Proposer.ProposeOwnAsync<LeaseRevokeResponse>(request, _setup.Member.Status.Raft.Term).ConfigureAwait(false);
+        var isGone = revoked.Error is KvError.None or KvError.LeaseNotFound;
+        return new KeepAliveReply(isGone ? KvError.None : KvError.NotPrimaryLessor, 0);
+    }
+
     private ValueTask<KeepAliveReply> RenewAsync(LeaseId lease)
     {
+        if (Keys.IsInherited(lease))
+        {
+            return new ValueTask<KeepAliveReply>(RevokeInheritedAsync(lease));
+        }
+
         // The actor learns of applied changes by message. Until it has handled them, only a message to it gets the right answer.
         if (Lessor.AppliedChanges == _setup.Member.Status.LeaseChanges && Lessor.Renew(lease, out var ttlSeconds) == Renewal.Renewed)
         {

@@ -85,7 +85,7 @@ public sealed class MembershipService(
         }
 
         var member = new ClusterMember(id, "", urls, [], isLearner);
-        return (await ProposeAsync(new MemberChange.Add(member, settings.MaxLearners)).ConfigureAwait(false), id);
+        return (await ProposeAsync(AdditionOf(member)).ConfigureAwait(false), id);
     }
 
     /// <summary>Removes a member at an operator's request. It stops when it learns of that, and is not readmitted automatically.</summary>
@@ -98,7 +98,10 @@ public sealed class MembershipService(
     internal Task<Outcome<MemberSet>> RemoveSurplusAsync(NodeId id) => ProposeAsync(new MemberChange.Remove(id));
 
     /// <summary>Adds a learner that has asked to be admitted.</summary>
-    internal Task<Outcome<MemberSet>> AddLearnerAsync(ClusterMember learner) => ProposeAsync(new MemberChange.Add(learner, settings.MaxLearners));
+    internal Task<Outcome<MemberSet>> AddLearnerAsync(ClusterMember learner) => ProposeAsync(AdditionOf(learner));
+
+    /// <summary>Creates the change that adds a member, with this member's limit of learners.</summary>
+    internal MemberChange.Add AdditionOf(ClusterMember member) => MemberChange.Add.To(published.Current.Members, member, settings.MaxLearners);
 
     /// <summary>Changes a member's peer URLs, which keep their order.</summary>
     public Task<Outcome<MemberSet>> UpdateAsync(NodeId id, IReadOnlyList<string> peerUrls) =>

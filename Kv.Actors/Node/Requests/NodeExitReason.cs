@@ -23,7 +23,7 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
         $"the data of {settings.Name} has a different history than that of most members, so it cannot join them. "
         + "It may have acknowledged writes that they lack. "
         + $"Save it first: {RecoveryAdvice.Save(settings.DataDir, settings.WalDir)}. To continue with the others' data, replace this member: "
-        + $"{RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, member.ToString(), settings.Name, settings.AdvertisePeerUrls)}. "
+        + $"{StartMessages.Replace(settings, member.ToString())}. "
         + $"To continue with this member's data, stop all members and run kvactors recover on each, with the saved file in --restore-from. Details: {reason}");
 
     /// <summary>The other members are connected to another process of this member.</summary>
@@ -46,6 +46,11 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
     {
         IsRepairedByRestart = true,
     };
+
+    /// <summary>A replica's data differs from that of the voters.</summary>
+    internal static NodeExitReason ReplicaDiffers(NodeId member, KvSettings settings) => settings.ManagesMembers
+        ? Differs(member)
+        : new($"the data of this replica differs from that of the voters, so it stops. Replace it: {StartMessages.Replace(settings, member.ToString())}");
 
     /// <summary>The stored data cannot be read, or is incomplete.</summary>
     public static NodeExitReason Unrecoverable(string reason) => new($"the member's data cannot be recovered: {reason}");

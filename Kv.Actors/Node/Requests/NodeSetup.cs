@@ -94,12 +94,15 @@ internal sealed record NodeSetup(KvSettings Settings, MemberState Member, Shared
     }
 
     /// <summary>Returns the function that sends a call to the current leader and returns its answer.</summary>
-    public Func<PeerRpc, ReadOnlyMemory<byte>, Task<PeerReply>> AskLeader(NodeActors actors) => (call, body) =>
+    public Func<PeerRpc, ReadOnlyMemory<byte>, Task<PeerReply>> AskLeader(NodeActors actors) => (call, body) => CallAsync(actors, default, call, body);
+
+    /// <summary>Sends a call to a member, and returns its answer or a timeout.</summary>
+    public Task<PeerReply> CallAsync(NodeActors actors, NodeId member, PeerRpc call, ReadOnlyMemory<byte> body = default)
     {
         var reply = Shared.Executor.Promise<PeerReply>();
-        actors.Peers.Tell(new PeerCommand.Call(default, call, body, reply), ActorRefs.NoSender);
+        actors.Peers.Tell(new PeerCommand.Call(member, call, body, reply), ActorRefs.NoSender);
         return reply.Task;
-    };
+    }
 }
 
 /// <summary>The core actors of a node.</summary>

@@ -41,7 +41,7 @@ internal sealed record RunningCore(
             Lost = member.Checkpoints.Segments.Lost,
         };
         var leases = new LeaseClient(setup, actors, reads, stopping);
-        return new RunningCore(system, setup, actors, topLevel, reads, leases, membership, new LeaderTransfer(setup, actors.Raft));
+        return new RunningCore(system, setup, actors, topLevel, reads, leases, membership, new LeaderTransfer(setup, actors));
     }
 
     /// <summary>Begins to answer the requests that other members forward to the leader.</summary>

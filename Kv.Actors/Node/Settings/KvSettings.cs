@@ -126,6 +126,12 @@ public sealed record KvSettings
     /// <summary>Limit of learners in the cluster.</summary>
     public required int MaxLearners { get; init; }
 
+    /// <summary>Whether this member joins as a replica, and serves every call while it is a learner.</summary>
+    internal bool IsReplica { get; init; }
+
+    /// <summary>Leadership moves to the healthy voter with the highest priority.</summary>
+    internal int LeaderPriority { get; init; }
+
     /// <summary>Whether this start removes every other member.</summary>
     public required bool ForceNewCluster { get; init; }
 
@@ -346,6 +352,8 @@ public sealed record KvSettings
             JoinsExistingCluster = OneOf(config, "kv.cluster.initial-state", "new", "existing") == "existing",
             StrictReconfigCheck = Switch(config, "kv.cluster.strict-reconfig-check"),
             MaxLearners = AtLeast(config, "kv.cluster.max-learners", 0),
+            IsReplica = Switch(config, "kv.cluster.replica"),
+            LeaderPriority = AtLeast(config, "kv.cluster.leader-priority", 0),
             ForceNewCluster = Switch(config, "kv.cluster.force-new-cluster"),
             TakesOver = config.GetStringList("kv.takeover.endpoints") is { Count: > 0 },
             InitialElectionTickAdvance = Switch(config, "kv.raft.initial-election-tick-advance"),

@@ -13,7 +13,7 @@ namespace Kv.Actors.Apply;
 public static class DataVersion
 {
     /// <summary>The newest version that this program knows.</summary>
-    public const int Latest = HasTenants;
+    public const int Latest = HasReplicas;
 
     /// <summary>From this version on, an operator's removal of a member may block automatic joins at its URLs.</summary>
     public const int RemembersRemovals = 2;
@@ -30,13 +30,16 @@ public static class DataVersion
     /// <summary>From this version on, the state has tenants. Only the first tenant brings it into force, so other clusters can still go back.</summary>
     internal const int HasTenants = 4;
 
-    /// <summary>The version that a member publishes. Before the first tenant, the members are asked directly whether they support tenants.</summary>
+    /// <summary>From this version on, learners may be replicas, and leases may be inherited. Only the first replica brings it into force.</summary>
+    internal const int HasReplicas = 5;
+
+    /// <summary>The version that a member publishes. Before the first tenant or replica, the members are asked directly whether they support it.</summary>
     internal const int Published = HasLineage;
 
     /// <summary>
     /// The first release that supports each version, starting with version 1. When you raise <see cref="Latest"/>, add the next release here.
     /// </summary>
-    private static readonly string[] _firstReleases = ["0.1.0", "0.1.0", "0.2.0", "0.3.0"];
+    private static readonly string[] _firstReleases = ["0.1.0", "0.1.0", "0.2.0", "0.3.0", "0.5.0"];
 
     /// <summary>Returns the oldest release that can read data of a version.</summary>
     public static string FirstReleaseOf(int version) => _firstReleases[version - 1];

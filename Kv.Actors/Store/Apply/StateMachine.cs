@@ -186,6 +186,9 @@ internal sealed partial class StateMachine
             case InternalRaftRequest.BodyOneofCase.MemberAttributes:
                 Publish(request.MemberAttributes);
                 return new ApplyResult(new EmptyResponse(), KvError.None);
+            case InternalRaftRequest.BodyOneofCase.ReplicaSet:
+                SetReplica(request.ReplicaSet);
+                return new ApplyResult(new EmptyResponse(), KvError.None);
             case InternalRaftRequest.BodyOneofCase.LineageSet:
                 Begin(request.LineageSet);
                 return new ApplyResult(new EmptyResponse(), KvError.None);
@@ -414,6 +417,15 @@ internal sealed partial class StateMachine
         }
     }
 
+    private void SetReplica(ReplicaSet entry)
+    {
+        _dataVersion = Math.Max(_dataVersion, DataVersion.HasReplicas);
+        if (_members.Find(new NodeId(entry.MemberId)) is { IsLearner: true } learner)
+        {
+            _members = _members.With(learner with { IsReplica = entry.IsReplica });
+        }
+    }
+
     private void Begin(LineageSet entry)
     {
         if (entry.Replaces != _lineage.Id)
@@ -423,6 +435,11 @@ internal sealed partial class StateMachine
 
         _lineage = LineageJson.Parse(entry.Lineage);
         _dataVersion = Math.Max(_dataVersion, DataVersion.HasLineage);
+        if (_lineage.InheritsLeases)
+        {
+            _leases.MarkAllInherited();
+        }
+
         if (_lineage.FirstRevision > 0 && !_takeover.State.IsActive)        // during a takeover the other cluster numbers the revisions
         {
             Store.SkipTo(_lineage.FirstRevision > Store.CurrentRevision ? _lineage.FirstRevision : Store.CurrentRevision + Lineage.RevisionMargin);

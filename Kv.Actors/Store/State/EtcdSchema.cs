@@ -290,10 +290,11 @@ public static class EtcdSchema
 
     private static byte[] LeaseMessage(LeaseInfo lease)
     {
-        Span<byte> message = stackalloc byte[44];
+        Span<byte> message = stackalloc byte[46];
         var at = KvWire.WriteInt64(message, 0, 0x08, lease.Id.Value);
         at = KvWire.WriteInt64(message, at, 0x10, lease.TtlSeconds);
         at = KvWire.WriteInt64(message, at, 0x18, lease.RemainingSeconds);
+        at = KvWire.WriteInt64(message, at, 0x70, lease.IsInherited ? 1 : 0);
         at = KvWire.WriteInt64(message, at, 0x78, lease.Owner);
         return message[..at].ToArray();
     }
@@ -302,6 +303,7 @@ public static class EtcdSchema
     {
         long id = 0, ttl = 0, remaining = 0;
         var owner = 0;
+        var isInherited = false;
         try
         {
             using var input = new CodedInputStream(message);
@@ -318,6 +320,9 @@ public static class EtcdSchema
                     case 0x18:
                         remaining = input.ReadInt64();
                         break;
+                    case 0x70:
+                        isInherited = input.ReadBool();
+                        break;
                     case 0x78:
                         owner = input.ReadInt32();
                         break;
@@ -332,7 +337,7 @@ public static class EtcdSchema
             throw Bad("lease", message, e);
         }
 
-        return new LeaseInfo(new LeaseId(id), ttl, remaining) { Owner = owner };
+        return new LeaseInfo(new LeaseId(id), ttl, remaining) { Owner = owner, IsInherited = isInherited };
     }
 
     /// <summary>Computes the memory that a database's keys would take. It reads all records.</summary>

@@ -49,6 +49,7 @@ internal static class ReportMerger
         new(ReleasedOverview.IdOf(row.Id), row.Name, row.State, row.Health == "unknown" ? null : new MemberFigures())
         {
             IsLearner = row.Learner || row.State == "learner",
+            IsReplica = row.Replica,
             IsHeardByOthers = row.HeardByOthers,
             LacksLeader = row.LacksLeader,
         };

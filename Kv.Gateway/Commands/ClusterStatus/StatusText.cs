@@ -43,11 +43,19 @@ internal static class StatusText
         member.State,
         member.Health,
         member.Version?.Split('+')[0] ?? Unknown,
-        member.Lag is { } lag ? Words.Count(lag) : Unknown,
+        LagOf(member),
         member.SyncP99Seconds is { } sync ? Words.Time(sync) : Unknown,
         member.ResidentBytes is { } bytes ? ByteSize.Format(bytes) : Unknown,
         member.UptimeSeconds is { } uptime ? Words.Time(Math.Max(1, uptime)) : Unknown,
     ];
+
+    /// <summary>A replica's lag is a time: one that is cut off cannot know how many entries it lacks.</summary>
+    private static string LagOf(StatusReport.MemberRow member) => member switch
+    {
+        { LagSeconds: { } seconds } => Words.Time(seconds),
+        { Replica: false, Lag: { } entries } => Words.Count(entries),
+        _ => Unknown,
+    };
 
     private static string[] RowOf(StatusReport.LimitRow limit)
     {

@@ -4,6 +4,7 @@ using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Node;
 using Kv.Actors.State;
 using Kv.Gateway.Config;
+using Kv.Gateway.Diagnosis.Findings;
 using Kv.Gateway.Hosting;
 using Kv.Gateway.S3;
 using Kv.Persistence.Io;
@@ -19,6 +20,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
 {
     private const string Bumped = "The revision is raised and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
         NotBumped = "Clients cannot detect that the revision goes back: restart all that watch or cache revisions, such as those of Kubernetes.";
+
+    private const string EndedLeases = "Leases and sessions cannot be renewed, so that their holders take their locks again. Each ends at its next renewal or TTL.";
 
     private const string MayHaveLeader =
         "a member could not be asked, and may have a leader. Stop that member, or give this command the peer certificates that the members use.";
@@ -85,6 +88,24 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
 
     private static string Lines(string start, IEnumerable<string> lines) => string.Concat(lines.Select(line => $"\n{start}{line}"));
 
+    private static string DescribeAge(MemberRecovery recovery)
+    {
+        if (!recovery.IsReplica)
+        {
+            return "";
+        }
+
+        if (recovery.FindCompleteTime() is not { } time)
+        {
+            return "\nWARNING: it is a replica, and the age of its data is unknown. It may never have caught up with the voters.";
+        }
+
+        var age = TimeProvider.System.GetUtcNow() - time;
+        var ago = age < TimeSpan.Zero ? "in the future, so the clock was changed" : $"{Words.Time(age.TotalSeconds)} ago";
+        return string.Create(
+            CultureInfo.InvariantCulture, $"\nIt is a replica, and has every write until {time.UtcDateTime:s}Z ({ago}). Later writes may be lost.");
+    }
+
     private async Task<bool> ContinueAloneAsync(MemberRecovery recovery)
     {
         var state = await ReadAsync(suffix: "").ConfigureAwait(false);
@@ -99,14 +120,14 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
         var others = recovery.Others is { Count: > 0 } names ? $"the other members ({string.Join(", ", names)})" : "all other members";
         var emptyWarning = state.Kv.CurrentRevision > 1 ? "" : " No key was ever written here: if this member has lost its volume, answer no.";
         await output.WriteLineAsync($"""
-            {options.DataDir} holds {Describe(state)}.{emptyWarning}
+            {options.DataDir} holds {Describe(state)}.{emptyWarning}{DescribeAge(recovery)}
             Its lineage is {MemberRecovery.LineageOf(state)}.{later}
 
             If you continue, {options.Name} becomes a cluster of one:
             - {others} are removed permanently. A removed member that is started with its old data stops.{Lines("    ", recovery.OtherLabels)}
             - Writes that only they have are lost. Before you continue, run this command on each of them that still has its disk, answer no,
               and choose the one with the highest revision. Do not choose a member that has started empty: it has a newer lineage, without the old keys.
-            - {(recovery.BumpsRevision ? Bumped : NotBumped)}
+            - {(recovery.BumpsRevision ? Bumped : NotBumped)}{(recovery.IsReplica ? $"\n- {EndedLeases}" : "")}
 
             """).ConfigureAwait(false);
         if (!await ConfirmLossAsync(recovery).ConfigureAwait(false))
@@ -115,9 +136,9 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
         }
 
         recovery.ForceNewCluster();
-        await output.WriteLineAsync("""
+        await output.WriteLineAsync($"""
             The member is recovered.
-            Start this member as usual: it then serves alone. Add the others as new members, on machines without data:
+            Start this member {(recovery.IsReplica ? "without --replica" : "as usual")}: it then serves alone. Add the others as new members, on machines without data:
             etcdctl member add NAME --peer-urls=URL
             """).ConfigureAwait(false);
         return true;

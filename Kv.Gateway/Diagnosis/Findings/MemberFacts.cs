@@ -5,13 +5,18 @@ namespace Kv.Gateway.Diagnosis.Findings;
 
 /// <summary>A member, as the member that collects the reports sees it.</summary>
 /// <param name="Name">Its id if it has no name of its own.</param>
-/// <param name="State"><c>leader</c>, <c>follower</c>, <c>learner</c>, <see cref="Unreachable"/> or <see cref="Starting"/>.</param>
+/// <param name="State"><c>leader</c>, <c>follower</c>, <c>learner</c>, <c>replica</c>, <see cref="Unreachable"/> or <see cref="Starting"/>.</param>
 /// <param name="Figures">Null without a report.</param>
 internal sealed record MemberFacts(NodeId Id, string Name, string State, MemberFigures? Figures)
 {
     public const string Unreachable = "unreachable", Starting = "starting";
 
     public bool IsLearner { get; init; }
+
+    public bool IsReplica { get; init; }
+
+    /// <summary>The age of a replica's data; null for other members, and if it is unknown.</summary>
+    public double? LagSeconds => Figures is { HasReplicaLagSeconds: true, ReplicaLagSeconds: var lag } && double.IsFinite(lag) ? lag : null;
 
     /// <inheritdoc cref="MemberReport.IsIncapable"/>
     public bool IsIncapable { get; init; }

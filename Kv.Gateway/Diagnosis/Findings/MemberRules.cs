@@ -90,7 +90,8 @@ internal static class MemberRules
         var mayServe = !hasLeader && !member.HasAnswered && !member.IsHeardByOthers;   // on the other side of a partition
         var state = mayServe ? "cannot be reached from here" : "is cut off, so its clients wait";
         var summary = $"{member.Name} is running, but {state}: {LinkTexts.NameOf(cause)}.";
-        return new Finding("member-cut-off", Severity.Failure, summary, LinkTexts.RemedyOf(cause)) { Member = member.Name };
+        var severity = member.IsReplica && hasLeader ? Severity.Warning : Severity.Failure;
+        return new Finding("member-cut-off", severity, summary, LinkTexts.RemedyOf(cause)) { Member = member.Name };
     }
 
     private static Finding Missing(MemberFacts member, List<BrokenLink> links, bool hasLeader)
@@ -105,7 +106,8 @@ internal static class MemberRules
         };
         if (member.IsLearner && hasLeader)
         {
-            advice += $" It is a learner, and counts towards --max-learners. If it is gone for good: etcdctl member remove {member.Id}.";
+            var role = member.IsReplica ? "a replica, so the voters do not need it" : "a learner, and counts towards --max-learners";
+            advice += $" It is {role}. If it is gone for good: etcdctl member remove {member.Id}.";
         }
 
         var withLeader = hasLeader ? $" If it is not wanted: etcdctl member remove {member.Id}. If it is running: {LinkTexts.RemedyOf(cause)}" : "";

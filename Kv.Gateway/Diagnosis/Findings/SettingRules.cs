@@ -3,8 +3,13 @@ namespace Kv.Gateway.Diagnosis.Findings;
 /// <summary>Finds members whose settings or releases differ, or whose memory limit has changed.</summary>
 internal static class SettingRules
 {
-    public static IEnumerable<Finding> Find(ClusterFacts cluster) =>
-        cluster.Members.SelectMany(member => new[] { OtherSettings(cluster, member), OlderRelease(cluster, member), ChangedMemory(member) }).OfType<Finding>();
+    public static IEnumerable<Finding> Find(ClusterFacts cluster) => cluster.Members
+        .SelectMany(member => new[] { OtherSettings(cluster, member), OlderRelease(cluster, member), ChangedMemory(member), ReplicaFlag(member) })
+        .OfType<Finding>();
+
+    private static Finding? ReplicaFlag(MemberFacts member) => member.Figures?.IgnoresReplicaFlag != true ? null : member.Warn(
+        "replica-flag", null, $"{member.Name} is a voter, but runs with --replica.",
+        "Remove the flag and restart the member. Otherwise it returns without a vote if it loses its data.");
 
     private static Finding? ChangedMemory(MemberFacts member)
     {

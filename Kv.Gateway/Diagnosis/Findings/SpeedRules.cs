@@ -10,11 +10,16 @@ internal static class SpeedRules
     /// <summary>etcd's advice for the election timeout.</summary>
     private const int RoundTripsPerElection = 10;
 
+    /// <summary>A replica takes no part in elections, so its heartbeats only have to arrive in time.</summary>
+    private const int ReplicaRoundTripsPerElection = 2;
+
+    private const double FarBehindSeconds = 10;
+
     public static IEnumerable<Finding> Find(ClusterFacts cluster) => cluster.Members
         .SelectMany(member => new[]
         {
             SlowDisk(member), SlowLink(cluster, member), Flapping(cluster, member) ?? Restarting(cluster, member),
-            LateAnswers(cluster, member), Behind(cluster, member),
+            LateAnswers(cluster, member), Behind(cluster, member), ReplicaBehind(member),
         })
         .OfType<Finding>();
 
@@ -38,8 +43,9 @@ internal static class SpeedRules
 
     private static Finding? SlowLink(ClusterFacts cluster, MemberFacts member)
     {
-        var longestMs = member.Health.ElectionTimeoutMs / RoundTripsPerElection;
-        var slow = cluster.Members.Where(peer => peer.HasAnswered && member.Health.RoundTripMs.GetValueOrDefault(peer.Id.Value) > longestMs).ToList();
+        double LongestMs(MemberFacts peer) =>
+            member.Health.ElectionTimeoutMs / (member.IsReplica || peer.IsReplica ? ReplicaRoundTripsPerElection : RoundTripsPerElection);
+        var slow = cluster.Members.Where(peer => peer.HasAnswered && member.Health.RoundTripMs.GetValueOrDefault(peer.Id.Value) > LongestMs(peer)).ToList();
         if (slow.Count == 0)
         {
             return null;
@@ -107,6 +113,22 @@ internal static class SpeedRules
             : "Possible causes: its load, the network, other programs on its machine, a CPU limit, or too little memory.";
         var finding = member.Warn("member-slow", seconds, $"{member.Name} answers slowly at times: up to {Words.Time(seconds)}.", $"{effect} {cause}");
         return answers.LongestMs > LongDelayMs ? finding : finding with { Severity = Severity.Notice };
+    }
+
+    private static Finding? ReplicaBehind(MemberFacts member)
+    {
+        if (member.Figures is not { ReplicaLagSeconds: > FarBehindSeconds })
+        {
+            return null;
+        }
+
+        var summary = member.LagSeconds is { } seconds
+            ? $"The data of the replica {member.Name} is {Words.Time(seconds)} old."
+            : $"The replica {member.Name} has not caught up yet.";
+        var advice = member.LacksLeader
+            ? "It has no leader, and serves only serializable reads and watches. If the voters are lost for good, see docs/operating/sites.md."
+            : "This is normal shortly after a start. If it grows, the replica's network, disk or CPU is too slow.";
+        return member.Warn("replica-behind", member.LagSeconds, summary, advice);
     }
 
     /// <summary>Reports are not taken at one moment, so a busy member must also be behind by a second of its entries.</summary>

@@ -42,7 +42,7 @@ internal sealed class AgentEndpoints(ConsulStore store, Func<IPEndPoint?> dnsAdd
     private Task<ConsulAnswer> PeersAsync(ConsulRequest request) => Task.FromResult(ConsulAnswer.Json(json =>
     {
         json.WriteStartArray();
-        foreach (var member in store.Node.PublishedState.Current.Members.All)
+        foreach (var member in store.Node.PublishedState.Current.Members.WithoutReplicas)
         {
             json.WriteStringValue(AddressOf(member));
         }
@@ -113,7 +113,7 @@ internal sealed class AgentEndpoints(ConsulStore store, Func<IPEndPoint?> dnsAdd
             json.WriteStartObject("raft");
             json.WriteString("applied_index", Text(status.AppliedIndex));
             json.WriteString("commit_index", Text(status.CommitIndex));
-            json.WriteString("num_peers", Text((ulong)Math.Max(0, members.Count - 1)));
+            json.WriteString("num_peers", Text((ulong)members.WithoutReplicas.Count(member => member.Id != status.Self)));
             json.WriteString("state", status.Raft.Role.ToString());
             json.WriteString("term", Text(status.Raft.Term));
             json.WriteEndObject();

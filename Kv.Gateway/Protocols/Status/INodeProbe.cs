@@ -8,7 +8,7 @@ public interface INodeProbe
     /// <summary>Whether a leader is known.</summary>
     bool HasLeader { get; }
 
-    /// <summary>Whether this member is a learner.</summary>
+    /// <summary>Whether this member is a learner that refuses most calls, which a replica does not.</summary>
     bool IsLearner { get; }
 
     /// <summary>The age of the pending disk write; zero while that is less than an election timeout.</summary>

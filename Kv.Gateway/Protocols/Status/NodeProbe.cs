@@ -14,7 +14,7 @@ internal sealed class NodeProbe(Func<KvNode> node, Task? listening = null) : INo
     public bool HasLeader => node().Status.Raft.HasLeader;
 
     /// <inheritdoc/>
-    public bool IsLearner => node().Status.Raft.IsLearner;
+    public bool IsLearner => node().Status.Raft is { IsLearner: true, IsReplica: false };
 
     /// <inheritdoc/>
     public TimeSpan DiskStall => node().DiskWait is var wait && wait >= node().Settings.ElectionTimeout ? wait : TimeSpan.Zero;

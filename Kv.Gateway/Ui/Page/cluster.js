@@ -24,6 +24,9 @@ function times(head, field, ids) {
   };
 }
 
+// A replica that is cut off cannot know how many entries it lacks, so its lag is a time.
+const behind = (member) => (member.replica ? known(member.lagMs, span) : known(member.lag, (entries) => [count(entries), entries === 1 ? 'entry' : 'entries']));
+
 const memberTable = () => table({
   className: 'stack members',
   keyOf: (member) => member.id,
@@ -32,7 +35,7 @@ const memberTable = () => table({
     { head: 'State', value: (member) => member.state, cell: (member) => h(`span.state.${member.state}`, stateText(member)) },
     times('Disk sync, p99 in a minute', 'syncP99Ms', ['disk-slow']),
     times('Round trip, worst in a minute', 'roundTripMs', ['member-slow', 'link-slow']),
-    { head: 'Behind', numeric: true, value: (member) => known(member.lag, (entries) => [count(entries), entries === 1 ? 'entry' : 'entries']) },
+    { head: 'Behind', numeric: true, value: behind },
     { head: 'Disk free', numeric: true, value: (member) => known(member.diskFreeBytes, bytes) },
     { head: 'Data', numeric: true, value: (member) => known(member.dbBytes, bytes) },
     { head: 'Memory', numeric: true, value: (member) => known(member.residentBytes, bytes) },

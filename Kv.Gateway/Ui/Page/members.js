@@ -50,11 +50,13 @@ function promote(member) {
   });
 }
 
+const isLearner = (member) => member.replica || member.state === 'learner';
+
 function remove(member) {
-  const voters = state.overview.members.filter((one) => one.state !== 'learner').length;
+  const voters = state.overview.members.filter((one) => !isLearner(one)).length;
   action({
     title: `Remove ${nameOf(member)}?`,
-    about: [h('p', member.state === 'learner' ? 'The learner leaves the cluster.' : `It leaves the cluster, which then has ${voters - 1} voting member${voters === 2 ? '' : 's'}.`)],
+    about: [h('p', isLearner(member) ? `The ${member.replica ? 'replica' : 'learner'} leaves the cluster.` : `It leaves the cluster, which then has ${voters - 1} voting member${voters === 2 ? '' : 's'}.`)],
     command: () => ['member', 'remove', member.id],
     warning: 'This cannot be undone: the member stops, and its data can never join again. To bring it back, add it again with an empty data directory.',
     submit: `Remove ${nameOf(member)}`,
@@ -109,7 +111,7 @@ export function membersPart() {
       {
         head: 'Actions', value: (member) => member.state, cell: (member) => h('span.buttons',
           button('URLs …', move, member), button('Remove …', remove, member),
-          member.state === 'learner' ? button('Promote …', promote, member) : null,
+          ['learner', 'replica'].includes(member.state) ? button('Promote …', promote, member) : null,
           member.state === 'follower' ? button('Transfer leadership …', lead, member) : null),
       },
     ],

@@ -1,22 +1,36 @@
 using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Membership;
 
 namespace Kv.Actors.Adapters.Consul.Health;
 
 /// <summary>Assigns each node and instance to the member that runs its health checks. All members compute the same owner from the same state.</summary>
 /// <remarks>
 /// The assignment uses rendezvous hashing, so only a member's own share moves when it starts or stops. A record with a check of <c>localhost</c>
-/// belongs to the member at which it was registered while that member runs, because <c>localhost</c> means its machine.
+/// belongs to the member at which it was registered while that member runs, because <c>localhost</c> means its machine. A replica may be in another
+/// network, so it runs the checks of the records that were registered at it, and no others.
 /// </remarks>
 /// <param name="members">The names of the running members, in any order.</param>
 internal sealed class CheckOwners(IReadOnlyCollection<string> members)
 {
+    /// <summary>The names of the running replicas, which are not among the other members.</summary>
+    public IReadOnlyCollection<string> Replicas { get; init; } = [];
+
     /// <summary>Creates the assignment for the members that are running according to the catalog.</summary>
-    public static CheckOwners Of(ServiceCatalog catalog) =>
-        new([.. catalog.Members().Where(static node => node.IsRunningMember).Select(static node => node.Node)]);
+    public static CheckOwners Of(ServiceCatalog catalog, MemberSet cluster)
+    {
+        var running = catalog.Members().Where(static node => node.IsRunningMember).Select(static node => node.Node).ToList();
+        var replicas = running.Intersect(cluster.Replicas.Select(static replica => replica.Name)).ToList();
+        return new CheckOwners([.. running.Except(replicas)]) { Replicas = replicas };
+    }
 
     /// <summary>Returns the member that owns a record, or null if no member is running.</summary>
     public string? OwnerOf(CheckedEntry entry)
     {
+        if (Replicas.Contains(entry.Node))
+        {
+            return entry.Node;
+        }
+
         if (members.Contains(entry.Node) && entry.Checks.Any(static check => check.Definition.IsCalled && IsLocal(check.Definition)))
         {
             return entry.Node;
@@ -36,7 +50,7 @@ internal sealed class CheckOwners(IReadOnlyCollection<string> members)
     }
 
     /// <summary>Whether both assignments have the same members.</summary>
-    public bool IsSame(CheckOwners other) => other.Members.ToHashSet().SetEquals(members);
+    public bool IsSame(CheckOwners other) => other.Members.ToHashSet().SetEquals(members) && other.Replicas.ToHashSet().SetEquals(Replicas);
 
     private IReadOnlyCollection<string> Members => members;
 

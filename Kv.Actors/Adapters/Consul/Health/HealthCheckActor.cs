@@ -78,6 +78,11 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
     private void OnHeartbeatEnded(HeartbeatEnded ended)
     {
         Timers.StartSingleTimer(nameof(HeartbeatDue), new HeartbeatDue(), _heartbeatInterval);
+        if (_listener is not null)
+        {
+            Step(() => _monitor.FollowMembers(_store.LocalState));
+        }
+
         if (ended.Succeeded && _listener is null)
         {
             var changed = _changed;

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.State;
@@ -32,6 +33,7 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
     /// <summary>For each node's key, everything about the node that its instances' discovery keys depend on.</summary>
     private readonly Dictionary<string, (string Address, string Status, string? MemberStatus)> _nodes = new(StringComparer.Ordinal);
     private CheckOwners _owners = new([]);
+    private MemberSet _members = MemberSet.Empty;
     private bool _needsScan;
 
     /// <summary>The time at which the next check, deregistration or end of sessions is due.</summary>
@@ -61,9 +63,11 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
 
         var nodes = records.Where(static record => record.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal)).ToList();
         var before = _owners;
-        if (scans || nodes.Count > 0 || records.Any(static record => record.StartsWith(_memberInstances, StringComparison.Ordinal)))
+        var hasOtherMembers = root.Members != _members;
+        if (scans || hasOtherMembers || nodes.Count > 0 || records.Any(static record => record.StartsWith(_memberInstances, StringComparison.Ordinal)))
         {
-            _owners = CheckOwners.Of(catalog);
+            _members = root.Members;
+            _owners = CheckOwners.Of(catalog, root.Members);
         }
 
         if (scans || !_owners.IsSame(before))
@@ -81,6 +85,15 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
         foreach (var key in records)
         {
             Refresh(catalog, key, catalog.At(key));
+        }
+    }
+
+    /// <summary>Assigns the records again if the members have changed. The promotion of a replica changes no key.</summary>
+    public void FollowMembers(StoreRoot root)
+    {
+        if (root.Members != _members)
+        {
+            Refresh(root, []);
         }
     }
 

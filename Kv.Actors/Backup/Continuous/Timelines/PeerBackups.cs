@@ -59,13 +59,16 @@ internal sealed class PeerBackups
         var sentences = new List<string>();
         foreach (var report in Current(now))
         {
-            if (members.Find(new NodeId(report.Member)) is { } member && DescribeDifference(own, report) is { } difference)
+            if (members.Find(new NodeId(report.Member)) is { } member && Counts(report) && Counts(own) && DescribeDifference(own, report) is { } difference)
             {
                 sentences.Add($"member {member.Name} {difference}");
             }
         }
 
         return sentences;
+
+        // A replica need not take part in the backup.
+        bool Counts(BackupReport report) => report.Location.Length > 0 || !members.IsReplica(new NodeId(report.Member));
     }
 
     /// <summary>Continues a tip with the uploads that other members have reported.</summary>

@@ -101,7 +101,7 @@ internal sealed class TimelineMaintenance
 
     private BaseReason? WhyDue(TimelineTip tip, StoreRoot root)
     {
-        var rank = root.Members.All.Count(member => member.Id.Value < _source.Self.Value);
+        var rank = UploadTurn.Before(_source.Self, root.Members).Count();
         var patience = _source.Settings.UploadInterval * (AbandonedIntervals + (IntervalsPerMember * rank));
         var schedule = new BaseSchedule(_source.Self, _source.Settings.BaseInterval, tip)
         {

@@ -21,6 +21,13 @@ internal sealed class UploadTurn(NodeId self, TimeSpan interval)
     private bool _hasUploaded;
     private int _patience = 1;
 
+    /// <summary>Returns the members whose turn comes before this one's. Replicas come last, because they may be far behind or away for long.</summary>
+    public static IEnumerable<ClusterMember> Before(NodeId self, MemberSet members)
+    {
+        var place = (members.IsReplica(self), self.Value);
+        return members.All.Where(member => (member.IsReplica, member.Id.Value).CompareTo(place) < 0);
+    }
+
     /// <summary>Decides after an update of the tip at which entries were pending.</summary>
     /// <param name="tail">The newest log object; null without any.</param>
     /// <param name="canContinue">Whether this member has the next entry. If not, it waits for all others, because its upload would leave a gap.</param>
@@ -33,7 +40,7 @@ internal sealed class UploadTurn(NodeId self, TimeSpan interval)
         }
 
         _stalled = _stalled is { } stalled && stalled.Tail == (tail?.Name ?? "") ? stalled : (tail?.Name ?? "", now);
-        var rank = members.All.Count(member => member.Id != tail?.Member && member.Id.Value < self.Value);
+        var rank = Before(self, members).Count(member => member.Id != tail?.Member);
         double intervals;
         if (members.Count == 1 || (isUploader && canContinue))
         {

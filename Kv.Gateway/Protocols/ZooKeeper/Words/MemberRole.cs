@@ -10,7 +10,7 @@ namespace Kv.Gateway.ZooKeeper.Words;
 /// <summary>Describes the member's place in its cluster in ZooKeeper's terms. Thread-safe.</summary>
 internal sealed class MemberRole(StoreClient store, MemberInsight insight)
 {
-    public const string Standalone = "standalone", Leader = "leader", Follower = "follower";
+    public const string Standalone = "standalone", Leader = "leader", Follower = "follower", Observer = "observer";
 
     /// <summary>Half of the default timeout of a Kubernetes probe.</summary>
     private static readonly TimeSpan _catchUpTimeout = TimeSpan.FromMilliseconds(500);
@@ -24,6 +24,7 @@ internal sealed class MemberRole(StoreClient store, MemberInsight insight)
     {
         { IsSoleVoter: true } => Standalone,
         { IsLeader: true } => Leader,
+        { IsReplica: true } => Observer,
         _ => Follower,
     };
 

@@ -23,7 +23,8 @@ internal sealed class MonitoringReport(ZooKeeperAdapter adapter, MemberRole role
         var ofRole = mode switch
         {
             MemberRole.Leader => await OfLeaderAsync().ConfigureAwait(false),
-            MemberRole.Follower => await OfFollowerAsync().ConfigureAwait(false),
+            MemberRole.Follower => await OfFollowerAsync("following").ConfigureAwait(false),
+            MemberRole.Observer => await OfFollowerAsync("observing").ConfigureAwait(false),
             _ => [],
         };
         return
@@ -53,10 +54,10 @@ internal sealed class MonitoringReport(ZooKeeperAdapter adapter, MemberRole role
         Value($"sum_{name}", (long)(1000 * seconds.Sum)),
     ];
 
-    private async Task<string[]> OfFollowerAsync()
+    private async Task<string[]> OfFollowerAsync(string state)
     {
         var hasCaughtUp = await role.HasCaughtUpAsync().ConfigureAwait(false);
-        return OfMember(hasCaughtUp ? "following - broadcast" : "following - synchronization");
+        return OfMember(hasCaughtUp ? $"{state} - broadcast" : $"{state} - synchronization");
     }
 
     private async Task<string[]> OfLeaderAsync()
