@@ -76,6 +76,22 @@ public sealed class DataFormatTests
         }
     }
 
+    [InteropFact("etcdctl", "tar")]
+    public async Task Data_version_5_opens_with_its_replica_the_age_of_its_data_and_inherited_leases()
+    {
+        await using var member = KvServer.Prepare("r");
+        (await Command.RunAsync("tar", ["-xzf", Path.Combine(_formats, "format-2-version-5.tar.gz"), "-C", member.Scratch])).Succeeded();
+
+        var preview = await member.RunAsync("refused kvactors recover --name r --data-dir replica <<< no");
+        Assert.Contains("It is a replica, and has every write until 2027-01-05T", preview, StringComparison.Ordinal);
+
+        Directory.Move(Path.Combine(member.Scratch, "recovered"), member.DataDir);
+        await member.LaunchAsync();
+        Assert.Equal("held\nvalue\n", await CtlAsync(member, "", "get", "held"));
+        await member.RunAsync("refused etcdctl lease keep-alive --once $(etcdctl lease list | tail -1)");
+        Assert.Equal("", await CtlAsync(member, "", "get", "held"));
+    }
+
     /// <summary>Release 0.1.0 compresses the older of its two checkpoints when it is large.</summary>
     [InteropFact("etcdctl", "gzip")]
     public async Task A_compressed_checkpoint_is_read_when_the_newest_is_damaged()

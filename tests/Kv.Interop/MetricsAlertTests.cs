@@ -291,6 +291,23 @@ public sealed partial class MetricsAlertTests : IDisposable
     }
 
     [InteropFact("promtool")]
+    public async Task An_alert_names_a_replica_whose_data_is_old()
+    {
+        await TestRulesAsync("""
+            rule_files: [alerts.yaml]
+            tests:
+              - interval: 1m
+                input_series:
+                  - { series: 'kvactors_replica_lag_seconds{instance="cut-off"}', values: 1+60x5 }
+                  - { series: 'kvactors_replica_lag_seconds{instance="far"}', values: 1x5 }
+                promql_expr_test:
+                  - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+                    eval_time: 5m
+                    exp_samples: [{ labels: '{alertname="KvReplicaBehind", instance="cut-off"}', value: 1 }]
+            """);
+    }
+
+    [InteropFact("promtool")]
     public async Task The_alert_for_a_certificate_of_one_day_waits_for_the_last_fifth_of_that_day()
     {
         await TestRulesAsync("""

@@ -34,8 +34,8 @@ internal static class Program
         faults.Validators.Add(static result => Refuse(
             result,
             result.Tokens is [var kinds] && Enum.TryParse<FaultKinds>(kinds.Value, ignoreCase: true, out var all)
-                && all.HasFlag(FaultKinds.ZooKeeper) && !(SimPlan.ZooKeeper.Faults | SimPlan.OneVoter.Faults).HasFlag(all),
-            "can combine zookeeper only with onevoter, 'all' and its kinds"));
+                && all.HasFlag(FaultKinds.ZooKeeper) && !(SimPlan.ZooKeeper.Faults | SimPlan.OneVoter.Faults | FaultKinds.Sites).HasFlag(all),
+            "can combine zookeeper only with onevoter, sites, 'all' and its kinds"));
         threads.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1, "must be at least 1"));
 
         var run = new Command("run", "Runs seeds and prints progress and a summary of simulated time, events and faults. Exit code 1 if a seed fails.")

@@ -8,6 +8,7 @@ using Kv.Simulation.ContinuousBackups;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Recovery;
+using Kv.Simulation.Sites;
 using Kv.Simulation.ZooKeeper;
 using Kv.Testing.History;
 
@@ -40,6 +41,7 @@ internal sealed class SimRun
     private readonly Absences? _absences;
     private readonly BackupScenario? _continuous;
     private readonly ZooScenario? _zooKeeper;
+    private readonly SiteScenario? _sites;
     private BackupClient? _backups;
     private bool _workEnds;
     private bool _watchEnds;
@@ -64,6 +66,7 @@ internal sealed class SimRun
         _absences = plan.Faults.HasFlag(FaultKinds.Absences) ? new Absences(_world, _faults, _random.Fork()) : null;
         _continuous = plan.Faults.HasFlag(FaultKinds.Backup) ? new BackupScenario(_world, _checker, _random.Fork()) : null;
         _zooKeeper = plan.Faults.HasFlag(FaultKinds.ZooKeeper) ? new ZooScenario(_world, _random.Fork()) : null;
+        _sites = plan.Faults.HasFlag(FaultKinds.Sites) ? new SiteScenario(_world) : null;
         _checker.LostEnd = (leader, index, kept, lost) =>
         {
             _lost.Add(new LostEnd(_history.Mark(), kept, lost));
@@ -117,6 +120,7 @@ internal sealed class SimRun
             Advance(() => !_faults.IsLasting, _longestFault);
             Recover();
             Check();
+            _sites?.AwaitPreferredLeader();
             _continuous?.Finish();
             if (_world.Setup.Plan.Faults.HasFlag(FaultKinds.Full))
             {
@@ -162,6 +166,7 @@ internal sealed class SimRun
             }
         }
 
+        _sites?.AddReplicas();
         var number = 0;
         if (_zooKeeper is not null)
         {

@@ -117,6 +117,9 @@ internal enum FaultKinds
     /// <summary>Not a fault: the members have small and unequal limits for keys, which the clients reach. Not in <see cref="All"/>.</summary>
     KeyLimit = 16777216,
 
+    /// <summary>Not a fault: two more machines run replicas, and the members have leader priorities. Not in <see cref="All"/>.</summary>
+    Sites = 33554432,
+
     /// <summary>The default scenario: faults that a member must tolerate without help. Some seeds have others too (<see cref="SimPlan.ForSeed"/>).</summary>
     All = Crashes | Disks | Network | Time | Members | Stops | Lag,
 }
@@ -136,6 +139,9 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
 
     /// <summary>Three members whose stores lag, and that shrink to one voter.</summary>
     public static SimPlan OneVoter { get; } = Cluster with { Faults = FaultKinds.Members | FaultKinds.Lag | FaultKinds.OneVoter };
+
+    /// <summary>Three members with priorities and two replicas, under all faults.</summary>
+    public static SimPlan Sites { get; } = Cluster with { Faults = FaultKinds.All | FaultKinds.Sites };
 
     /// <summary>Three members with auth on.</summary>
     public static SimPlan Users { get; } = Cluster with { Faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Users };
@@ -189,7 +195,10 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
     public IReadOnlyList<Episode>? Episodes { get; init; }
 
     /// <summary>Number of machines besides those of the initial members, for added members or copies of members.</summary>
-    public int Spares => MostMembers - Members + (Faults.HasFlag(FaultKinds.Copies) ? 1 : 0);
+    public int Spares => MostMembers - Members + Replicas + (Faults.HasFlag(FaultKinds.Copies) ? 1 : 0);
+
+    /// <summary>Number of machines whose members run as replicas. They follow the <see cref="MostMembers"/> others.</summary>
+    public int Replicas => Faults.HasFlag(FaultKinds.Sites) ? 2 : 0;
 
     /// <summary>Number of machines that may get a member.</summary>
     public int MostMembers => Members + (Members >= 3 && (Faults.HasFlag(FaultKinds.Members) || Faults.HasFlag(FaultKinds.Sizes)) ? 2 : 0);

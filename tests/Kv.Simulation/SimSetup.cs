@@ -58,6 +58,12 @@ internal sealed record SimSetup(
     /// <summary>The limit for a machine's keys. The small ones differ by less than would stop a member.</summary>
     public long KeyMemoryOf(int machine) => Plan.Faults.HasFlag(FaultKinds.KeyLimit) ? (2000L << (int)(Seed % 2)) + (100 * (machine % 3)) : 1L << 30;
 
+    /// <summary>Whether a machine's member runs with <c>kv.cluster.replica</c>. It keeps that setting after a promotion.</summary>
+    public bool IsReplica(int machine) => machine > Plan.MostMembers && machine <= Plan.MostMembers + Plan.Replicas;
+
+    /// <summary>The leader priority of a machine's member.</summary>
+    public int PriorityOf(int machine) => Plan.Faults.HasFlag(FaultKinds.Sites) ? (int)((Seed + (ulong)machine) % 3) : 0;
+
     /// <summary>Peer URL of a machine. The host of a StatefulSet's pod has the pod's name.</summary>
     public string UrlOf(int machine) => Plan.Faults.HasFlag(FaultKinds.Sizes) ? $"http://n{machine}.kv:2380" : $"http://10.0.0.{machine}:2380";
 
@@ -109,6 +115,8 @@ internal sealed record SimSetup(
             initial-state = {{(process.Machine.Founds ? "new" : "existing")}}
             strict-reconfig-check = {{(StrictReconfigCheck ? "on" : "off")}}
             max-learners = {{MaxLearners}}
+            replica = {{(IsReplica(process.Machine.Number) ? "on" : "off")}}
+            leader-priority = {{PriorityOf(process.Machine.Number)}}
             manage = {{(Plan.Faults.HasFlag(FaultKinds.Managed) ? "on" : "off")}}
             size = {{(Plan.Faults.HasFlag(FaultKinds.Sizes) ? "statefulset/n" : "0")}}
           }

@@ -58,6 +58,9 @@ internal sealed class SimWorld
     /// <summary>The members of the cluster, as of the newest state of any member. It is committed, so it stays valid when that member is gone.</summary>
     public MemberSet Members { get; private set; } = MemberSet.Empty;
 
+    /// <summary>The learners that the operator promotes.</summary>
+    public HashSet<NodeId> Promoted { get; } = [];
+
     /// <summary>Called when <see cref="Members"/> has changed.</summary>
     public Action MembersChanged { get; set; } = static () => { };
 
@@ -144,6 +147,9 @@ internal sealed class SimWorld
 
     /// <summary>Renews a client's lease; replaced by a deliberate bug.</summary>
     public Func<KvNode, LeaseId, Task<KeepAliveReply>> RenewAt { get; set; } = static (node, lease) => node.Leases.KeepAliveAsync(lease).AsTask();
+
+    /// <summary>Reads a replica's lag in seconds; replaced by a deliberate bug.</summary>
+    public Func<KvNode, double> LagOf { get; set; } = static node => node.Replica.LagSeconds;
 
     /// <summary>Opens a client's snapshot; replaced by a deliberate bug.</summary>
     public Func<KvNode, Task<Stream>> OpenSnapshot { get; set; } = static node => node.OpenSnapshotAsync(CancellationToken.None);

@@ -14,6 +14,10 @@ public sealed class LearnerRuleTests
         Assert.All(Enum.GetValues<CallKind>(), static call => Assert.Equal(KvError.None, LearnerRule.Check(_voter, call)));
 
     [Fact]
+    public void A_replica_serves_every_call() =>
+        Assert.All(Enum.GetValues<CallKind>(), static call => Assert.True(LearnerRule.Allows(_voter with { IsLearner = true, IsReplica = true }, call)));
+
+    [Fact]
     public void A_learner_serves_local_reads_and_the_APIs_of_Consul_and_etcd_v2()
     {
         var learner = _voter with { IsLearner = true };

@@ -21,6 +21,7 @@ public sealed partial class FindingRulesTests
         ["KvNoLeader"] = ("no-leader member-down member-down", Of(Follower(1), Lost(2), Lost(3))),
         ["KvPeerLost"] = ("peer-lost", With(new() { LostPeers = { 3 } })),
         ["KvLeaderChanges"] = ("leader-changes", WithMetricOf("KvLeaderChanges", 4)),
+        ["KvReplicaBehind"] = ("replica-behind", Reporting(new() { ReplicaLagSeconds = 61 })),
         ["KvDiskSlow"] = ("disk-slow", Reporting(new() { SyncP99Ms = 900 })),
         ["KvDiskNearlyFull"] = ("data-disk-limit", Using("data-disk", 91)),
         ["KvSegmentDamaged"] = ("segment-damaged", WithMetricOf("KvSegmentDamaged")),
@@ -101,6 +102,10 @@ public sealed partial class FindingRulesTests
         ["syncs of 200 ms"] = ("disk-slow", With(new() { SyncMedianMs = 200 })),
         ["a slow link"] = ("link-slow", With(new() { ElectionTimeoutMs = 1000, RoundTripMs = { [1] = 150 } })),
         ["a distant member"] = ("", With(new() { ElectionTimeoutMs = 5000, RoundTripMs = { [1] = 150 } })),
+        ["a distant replica"] = ("", Of(Leader(), Replica(2, new() { ElectionTimeoutMs = 1000, RoundTripMs = { [1] = 150 } }))),
+        ["a replica is down"] = ("member-down", Of(Leader(), Lost(2) with { IsLearner = true, IsReplica = true })),
+        ["a replica without data"] = ("replica-behind", Reporting(new() { ReplicaLagSeconds = double.PositiveInfinity })),
+        ["a promoted replica"] = ("replica-flag", Reporting(new() { IgnoresReplicaFlag = true })),
         ["one is late"] = ("member-slow", Late(1, 12, 0)),
         ["all are late"] = ("", Late(9, 20, 7)),
         ["two are behind"] = ("member-behind member-behind", Reporting(new() { CommitIndex = 9000, AppliedIndex = 9000 })),
@@ -255,6 +260,9 @@ public sealed partial class FindingRulesTests
 
     private static MemberFacts Released(int quotaPercent) =>
         Leader() with { Figures = new(), Fallback = new() { Limits = { new LimitFigures { Name = "quota", Used = quotaPercent, Size = 100 } } } };
+
+    private static MemberFacts Replica(ulong id, HealthFigures health) =>
+        Follower(id) with { IsLearner = true, IsReplica = true, Figures = new MemberFigures { ReplicaLagSeconds = 0.4, Health = health } };
 
     private static MemberFacts Lost(ulong id) => Follower(id) with { State = MemberFacts.Unreachable, Figures = null };
 

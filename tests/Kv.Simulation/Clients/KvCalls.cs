@@ -107,6 +107,7 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
     private static string RoleOf(KvNode node) => node.Status.Raft switch
     {
         { IsLeader: true } => "leader",
+        { IsReplica: true } => "replica",
         { IsLearner: true } => "learner",
         _ => "follower",
     };

@@ -147,7 +147,8 @@ internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int
         segments?.TrueForAll(segment => StoredFiles.IsIntact(machine, segment)) == true;
 
     private bool AreAllHealthy() =>
-        world.Used is { Count: not 2 } used && used.Count == world.Members.Count && !world.Members.All.Any(static member => member.IsLearner)
+        world.Used is var used && used.Count == world.Members.Count
+        && world.Members.WithoutReplicas.Count() != 2 && !world.Members.WithoutReplicas.Any(static member => member.IsLearner)
         && used.All(each => each is { IsServing: true, NeedsHelp: false, Disk: { CrashAfter: long.MaxValue, FailAt: long.MaxValue } }
             && world.IsMember(each) && DiskAccidents.RecordOf(each) is { Doubt: null })
         && (_last is not { Machine: var last } || StoredFiles.Manifests(last).TrueForAll(segments => AreIntact(last, segments)));

@@ -156,12 +156,13 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
 
     private void Add(SimMachine through, SimMachine on)
     {
-        if (world.Members.Count >= MaxMembers || world.MemberOn(on) is not null)
+        var isReplica = world.Setup.IsReplica(on.Number);
+        if ((!isReplica && world.Members.WithoutReplicas.Count() >= MaxMembers) || world.MemberOn(on) is not null)
         {
             return;
         }
 
-        var learner = random.NextBool(0.6);
+        var learner = isReplica || random.NextBool(0.6);
         Ask(through, async node =>
         {
             var (members, id) = await node.Membership.AddAsync([on.Url], learner);
@@ -171,8 +172,9 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
             }
 
             count(learner ? "learner added" : "voter added", on.Number);
-            if (learner)
+            if (learner && (!isReplica || (world.Setup.Plan.Faults.HasFlag(FaultKinds.Members) && random.NextBool(0.3))))
             {
+                world.Promoted.Add(id);
                 PromoteSoon(id, MaxPromotions);
             }
         });

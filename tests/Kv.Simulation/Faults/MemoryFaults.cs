@@ -27,7 +27,7 @@ internal sealed class MemoryFaults(SimWorld world, Action<string, int> count)
     public void Change(SimMachine machine)
     {
         if (world.Used.Count < 3 || world.Used.Count != world.Members.Count || world.Used.Any(each => !each.IsServing || !world.IsMember(each) || each.Differs)
-            || world.Members.All.Any(static member => member.IsLearner)
+            || world.Members.WithoutReplicas.Any(static member => member.IsLearner) || world.Members.WithoutReplicas.Count() < 3
             || machine.Process?.Node?.PublishedState.Current.Kv is not { } store || store.Get(_key) is not { } version
             || !world.HaveWatchersSeen(version.ModRevision))
         {

@@ -17,9 +17,8 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     private readonly HashSet<NodeId> _lost = [];
     private MemberSet _members = MemberSet.Empty;
 
-    /// <summary>Whether the cluster has exactly the wanted members, all as voters.</summary>
-    public bool IsDone =>
-        world.Members.Count == world.Size && world.Machines.Take(world.Size).All(world.IsMember) && world.Members.All.All(static member => !member.IsLearner);
+    /// <summary>Whether the cluster has exactly the wanted members, all as voters, beside its replicas.</summary>
+    public bool IsDone => world.Members.WithoutReplicas.Count() == world.Size && world.Machines.Take(world.Size).All(world.IsMember) && Voters == world.Size;
 
     private int Voters => world.Members.All.Count(static member => !member.IsLearner);
 
@@ -111,7 +110,7 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
 
     private void Note()
     {
-        foreach (var machine in world.Machines.Skip(world.Size))
+        foreach (var machine in world.Machines.Take(world.Setup.Plan.MostMembers).Skip(world.Size))
         {
             if (world.MemberOn(machine) is { } member)
             {

@@ -14,6 +14,9 @@ public static class ReleasedBuild
     /// <summary>The commit of the latest release, 0.4.0.</summary>
     public const string Latest = "bf2c3d163ad9815210b2a621134d3f3afc6cf074";
 
+    /// <summary>Release 0.4.0, the last one without replicas and leader priorities.</summary>
+    internal const string LastWithoutReplicas = "bf2c3d163ad9815210b2a621134d3f3afc6cf074";
+
     /// <summary>The commit of release 0.3.0, the last without <c>kvactors status</c>.</summary>
     internal const string LastWithoutStatus = "660c98147f10b1e51ae33682a73a31db58b102ff";
 

@@ -18,6 +18,8 @@ public class SurplusMembersTests
     [InlineData("kv-1:59 kv-2 kv-3 kv-4", 3, "")]              // only slow, perhaps
     [InlineData("kv-1:4 kv-2 kv-3 kv-4", 3, "kv-4")]
     [InlineData("a b c", 2, "c")]
+    [InlineData("a b c replica*:600", 3, "")]
+    [InlineData("a b c replica*:20", 2, "c")]
     public void Absent_members_leave_first_and_then_the_highest_names(string members, int wanted, string surplus) =>
         Check(members, new WantedMembers(wanted), surplus);
 
@@ -49,7 +51,7 @@ public class SurplusMembersTests
         {
             var (name, id) = (text.Split(':')[0], new NodeId((ulong)at + 1));
             silence[id] = TimeSpan.FromSeconds(text.Split(':') is [_, var seconds] ? int.Parse(seconds, System.Globalization.CultureInfo.InvariantCulture) : 0);
-            set = set.With(new ClusterMember(id, name.TrimEnd('*'), [$"http://m{at}:1"], [], name.EndsWith('*')));
+            set = set.With(new ClusterMember(id, name.TrimEnd('*'), [$"http://m{at}:1"], [], name.EndsWith('*')) { IsReplica = name == "replica*" });
         }
 
         Assert.Equal(

@@ -148,6 +148,23 @@ public sealed class OutgoingSnapshotsTests : IDisposable
         Assert.Equal((OutgoingStage.Failed, "the disk is gone", true), (two.Stage, two.Failure, _snapshots.IsIdle));
     }
 
+    [Theory]
+    [InlineData(OutgoingSnapshots.MaxObsoleteBytes + 1, new ulong[] { 2, 3 }, true)]
+    [InlineData(OutgoingSnapshots.MaxObsoleteBytes + 1, new ulong[] { 2 }, false)]
+    [InlineData(OutgoingSnapshots.MaxObsoleteBytes, new ulong[] { 2, 3 }, false)]
+    public void Replicas_alone_do_not_keep_many_obsolete_segments_on_the_disk(long obsoleteBytes, ulong[] replicas, bool isGivenUp)
+    {
+        _snapshots.Want(Wanted(2, index: 5), At(0));
+        _snapshots.Want(Wanted(3, index: 5), At(0));
+        _snapshots.TakeNextId(published: 10);
+        var source = new OutdatedSource(obsoleteBytes);
+        _snapshots.Add(source, At(0));
+
+        var failed = _snapshots.GiveUpOutdated(member => replicas.Contains(member.Value), At(1));
+
+        Assert.Equal((isGivenUp ? 2 : 0, isGivenUp), (failed.Count, source.IsReleased));
+    }
+
     private static MonotonicTime At(double seconds) => default(MonotonicTime).Plus(TimeSpan.FromSeconds(seconds));
 
     private static RaftMessage.InstallSnapshot Wanted(ulong member, ulong index) =>
@@ -169,5 +186,30 @@ public sealed class OutgoingSnapshotsTests : IDisposable
         source.Write(root, static () => { });
         _snapshots.Add(source, At(0));
         return source;
+    }
+
+    private sealed record OutdatedSource(long ObsoleteBytes) : ISnapshotSource
+    {
+        public byte[] Id { get; } = [1];
+
+        public SnapshotMeta Meta { get; } = new(10, 1, new ConfState([1], [2, 3]));
+
+        public bool HasSegments => true;
+
+        public long AboutBytes => ObsoleteBytes;
+
+        public (long Bytes, bool IsWhole) Body => (ObsoleteBytes, true);
+
+        public ReadOnlyMemory<byte> Tail => default;
+
+        public MonotonicTime UnusedSince { get; set; }
+
+        public bool IsReleased { get; private set; }
+
+        public byte[] Read(long offset, int bytes) => new byte[bytes];
+
+        public void Release() => IsReleased = true;
+
+        public void Delete() => Release();
     }
 }

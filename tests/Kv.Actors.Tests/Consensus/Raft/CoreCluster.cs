@@ -12,7 +12,8 @@ internal sealed class CoreCluster
     private readonly List<(ulong Node, ReadState Read)> _reads = [];
     private readonly HashSet<ulong> _pausedStores = [];
 
-    public CoreCluster(ConfState conf, long maxUnsyncedBytes = 1 << 20, long maxBacklogBytes = long.MaxValue, long windowBytes = 1 << 20)
+    public CoreCluster(
+        ConfState conf, long maxUnsyncedBytes = 1 << 20, long maxBacklogBytes = long.MaxValue, long windowBytes = 1 << 20, ulong replica = RaftConfig.None)
     {
         foreach (var id in conf.Members)
         {
@@ -20,12 +21,13 @@ internal sealed class CoreCluster
             {
                 Id = id,
                 PreVote = false,
+                IsReplica = id == replica,
                 MaxUnsyncedBytes = maxUnsyncedBytes,
                 MaxBacklogBytes = maxBacklogBytes,
                 MaxMessageBytes = windowBytes,
                 MaxInflightBytes = windowBytes,
             };
-            var core = new RaftCore(config, new Prng(id));
+            var core = new RaftCore(config, new Prng(id)) { Replicas = [replica] };
             core.Restore(new SnapshotMeta(10, 1, conf), new HardState(1, 0, 10), default);
             core.Start();
             _cores.Add(id, core);

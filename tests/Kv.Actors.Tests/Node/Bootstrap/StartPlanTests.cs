@@ -86,6 +86,16 @@ public sealed class StartPlanTests
         ("no data, a backup without this member", "restore", "restored, not a member", "Refuse: `etcdctl member add`"),
         ("no data, a backup without this member", "restore", "restored, added", "Join"),
 
+        // A replica without data
+        ("no data", "replica", "no answer", "Refuse: `cannot fetch cluster info from peer urls`"),
+        ("no data", "replica, restore", "running, added as learner", "Join"),
+        ("no data", "replica", "running", "Refuse: `the cluster lists it as a voter`"),
+        ("no data", "replica", "running, not a member", "Refuse: `etcdctl member add a --learner`"),
+        ("no data", "replica, manage, not listed", "running, not a member", "Rejoin"),
+        ("no data", "replica", "running, has served", "Refuse: `has already been bootstrapped`"),
+        ("no data", "replica, manage", "running, has served", "Rejoin"),
+        ("no data", "replica, manage", "running, not a member, 0.4.0", "Refuse: `--replica needs release 0.5.0`"),
+
         // A member that was killed during its readmission
         ("no data", "existing, manage", "running, added as learner", "Join"),
         ("no data, `kvactors-rejoining`", "existing, manage", "running, added as learner", "Rejoin"),

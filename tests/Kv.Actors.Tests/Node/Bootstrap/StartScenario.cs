@@ -137,6 +137,7 @@ internal sealed class StartScenario
     {
         "manage" => _settings with { ManagesMembers = true },
         "size" => _settings with { Size = new SizeSetting(3, "") },
+        "replica" => _settings with { IsReplica = true },
         "force" => _settings with { ForceNewCluster = true },
         "restore" => _settings with { RestoreFrom = "/backups" },
         "existing" => _settings with { JoinsExistingCluster = true },
@@ -154,6 +155,7 @@ internal sealed class StartScenario
         "running" => Answer(_backup.Lineage, isRunning: true),
         "restoring" => Answer(new Lineage(0, LineageOrigin.RestoreAtStart, 9), isRunning: false),
         "restored" => Answer(new Lineage(6, LineageOrigin.RestoreAtStart, 9), isRunning: true),
+        "0.4.0" => _answer! with { KnowsReplicas = false },
         "has served" => WithSelf(Served),
         "added" => WithSelf(static self => self with { Id = new NodeId(99) }),
         "added as learner" => WithSelf(static self => self with { Id = new NodeId(99), IsLearner = true }),

@@ -20,6 +20,14 @@ public sealed class CheckOwnersTests
         Assert.Null(new CheckOwners([]).OwnerOf(records[0]));
     }
 
+    [Fact]
+    public void A_replica_runs_the_checks_that_were_registered_at_it_and_no_others()
+    {
+        var entries = Enumerable.Range(0, 20).Select(static i => Entry($"consul/service/web/a/{i}/", "http://10.0.0.1/")).ToList();
+        Assert.All(entries, static entry => Assert.Equal("a", new CheckOwners(["b", "c"]) { Replicas = ["a"] }.OwnerOf(entry)));
+        Assert.All(entries, static entry => Assert.Equal("a", new CheckOwners(["a"]) { Replicas = ["b", "c"] }.OwnerOf(entry)));
+    }
+
     [Theory]
     [InlineData("http://localhost:80/")]
     [InlineData("127.0.0.1:80")]

@@ -46,6 +46,17 @@ public class BackupRulesTests
         Assert.Equal(intervals, IntervalsUntilUpload(new UploadTurn(new NodeId(self), TimeSpan.FromSeconds(1)), Log(1, 5), canContinue));
 
     [Fact]
+    public void A_replica_takes_over_last()
+    {
+        var voter = new ClusterMember(new NodeId(2), "a", [], [], IsLearner: false);
+        var replica = new ClusterMember(new NodeId(1), "r", [], [], IsLearner: true) { IsReplica = true };
+        var members = MemberSet.Empty.With(voter).With(replica);
+
+        Assert.Empty(UploadTurn.Before(voter.Id, members));
+        Assert.Equal([voter], UploadTurn.Before(replica.Id, members));
+    }
+
+    [Fact]
     public void A_member_waits_longer_after_it_has_only_duplicated_a_slow_upload()
     {
         var turn = new UploadTurn(new NodeId(2), TimeSpan.FromSeconds(1));

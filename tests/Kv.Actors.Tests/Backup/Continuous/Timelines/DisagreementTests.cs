@@ -35,6 +35,18 @@ public class DisagreementTests
         Assert.Empty(peers.FindDisagreements(_own, _members, received.Plus(PeerBackups.Lifetime)));
     }
 
+    [Theory]
+    [InlineData("", 0)]
+    [InlineData("/other", 1)]
+    public void A_replica_need_not_back_up(string location, int disagreements)
+    {
+        var peers = new PeerBackups();
+        peers.Add(new BackupReport(2, location), default);
+        var replica = _members.Find(new NodeId(2))! with { IsLearner = true, IsReplica = true };
+
+        Assert.Equal(disagreements, peers.FindDisagreements(_own, _members.With(replica), default).Count);
+    }
+
     [Fact]
     public async Task A_member_without_a_backup_and_one_with_a_backup_both_report_it()
     {
