@@ -74,6 +74,9 @@ public sealed class MemberRecovery
     /// <summary>Whether the data of <see cref="UseCurrent"/> is that of a replica.</summary>
     internal bool IsReplica => Identity is { } identity && _current?.Members.IsReplica(identity.Member) == true;
 
+    /// <summary>Whether the leases of the recovered cluster cannot be renewed.</summary>
+    internal bool InheritsLeases => _backup?.Identity.Lineage.InheritsLeases ?? IsReplica;
+
     /// <summary>Returns the time before which a replica has every acknowledged write; null if it is unknown.</summary>
     internal DateTimeOffset? FindCompleteTime()
     {
@@ -210,6 +213,11 @@ public sealed class MemberRecovery
         var currentRevision = _current?.Kv.CurrentRevision ?? 0;
         long? seenRevision = BumpsRevision ? currentRevision : null;
         _backup = RestoredBackup.Read(_disk, plan, LineageOrigin.Restore, replaced, seenRevision, _clock, _settings.StoreFiles);
+        if (IsReplica)
+        {
+            _backup = _backup.WithInheritedLeases();
+        }
+
         string?[] warnings =
         [
             plan.Note,

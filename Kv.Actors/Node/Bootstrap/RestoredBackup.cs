@@ -1,3 +1,4 @@
+using Kv.Actors.Apply;
 using Kv.Actors.Backups;
 using Kv.Actors.Membership;
 using Kv.Actors.Replication;
@@ -105,6 +106,11 @@ internal sealed class RestoredBackup
 
         return new RestoredBackup(initial with { Lineage = lineage }, checkpoint);
     }
+
+    /// <summary>Returns the same backup with <see cref="Lineage.InheritsLeases"/>, unless an older release could restore it too.</summary>
+    public RestoredBackup WithInheritedLeases() => Root.DataVersion >= DataVersion.HasReplicas
+        ? new RestoredBackup(Identity with { Lineage = Identity.Lineage with { InheritsLeases = true } }, _checkpoint)
+        : this;
 
     /// <summary>Writes the member's first checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock) => _checkpoint.Save(disk, directory, clock);

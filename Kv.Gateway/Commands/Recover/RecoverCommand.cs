@@ -21,7 +21,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
     private const string Bumped = "The revision is raised and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
         NotBumped = "Clients cannot detect that the revision goes back: restart all that watch or cache revisions, such as those of Kubernetes.";
 
-    private const string EndedLeases = "Leases and sessions cannot be renewed, so that their holders take their locks again. Each ends at its next renewal or TTL.";
+    private const string EndedLeases =
+        "Leases and sessions end at their next renewal or TTL, and those without a TTL at once, so that their holders take their locks again.";
 
     private const string MayHaveLeader =
         "a member could not be asked, and may have a leader. Stop that member, or give this command the peer certificates that the members use.";
@@ -88,6 +89,14 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
 
     private static string Lines(string start, IEnumerable<string> lines) => string.Concat(lines.Select(line => $"\n{start}{line}"));
 
+    private static string HowToStart(MemberRecovery recovery) => recovery.IsReplica ? "without --replica" : "as usual";
+
+    private static string EffectOnClients(MemberRecovery recovery)
+    {
+        var onWatchers = recovery.BumpsRevision ? Bumped : NotBumped;
+        return recovery.InheritsLeases ? $"{onWatchers}\n- {EndedLeases}" : onWatchers;
+    }
+
     private static string DescribeAge(MemberRecovery recovery)
     {
         if (!recovery.IsReplica)
@@ -127,7 +136,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
             - {others} are removed permanently. A removed member that is started with its old data stops.{Lines("    ", recovery.OtherLabels)}
             - Writes that only they have are lost. Before you continue, run this command on each of them that still has its disk, answer no,
               and choose the one with the highest revision. Do not choose a member that has started empty: it has a newer lineage, without the old keys.
-            - {(recovery.BumpsRevision ? Bumped : NotBumped)}{(recovery.IsReplica ? $"\n- {EndedLeases}" : "")}
+            - {EffectOnClients(recovery)}
 
             """).ConfigureAwait(false);
         if (!await ConfirmLossAsync(recovery).ConfigureAwait(false))
@@ -135,10 +144,11 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
             return false;
         }
 
+        var start = HowToStart(recovery);
         recovery.ForceNewCluster();
         await output.WriteLineAsync($"""
             The member is recovered.
-            Start this member {(recovery.IsReplica ? "without --replica" : "as usual")}: it then serves alone. Add the others as new members, on machines without data:
+            Start this member {start}: it then serves alone. Add the others as new members, on machines without data:
             etcdctl member add NAME --peer-urls=URL
             """).ConfigureAwait(false);
         return true;
@@ -163,7 +173,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
             - Run this command with the same backup on each of them. Each must print this cluster id and these members.
             - All changes after revision {backup.Revision} are lost.
             - {options.DataDir} holds {existingData}.
-            - {(recovery.BumpsRevision ? Bumped : NotBumped)}
+            - {EffectOnClients(recovery)}
 
             """)).ConfigureAwait(false);
 
@@ -174,10 +184,11 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
             return false;
         }
 
+        var start = HowToStart(recovery);
         recovery.Restore();
-        await output.WriteLineAsync("""
+        await output.WriteLineAsync($"""
             The member is restored.
-            Start the members as usual once this is done on all of them. The cluster serves when a majority of them runs.
+            Start the members {start} once this is done on all of them. The cluster serves when a majority of them runs.
             """).ConfigureAwait(false);
         return true;
     }

@@ -53,7 +53,9 @@ internal sealed class SessionMonitor
         ids.ForEach(Forget);
         foreach (var session in changedKeys is null ? Session.List(root.Kv) : ids.Select(id => Session.Find(root.Kv, id)).OfType<Session>())
         {
-            if (Array.Exists(Track(catalog, session).Needs, need => !IsMet(catalog.At(need.Record), need.Check, now) && !IsExcused(root, session, need)))
+            var needs = Track(catalog, session).Needs;
+            var hasUnmetNeed = Array.Exists(needs, need => !IsMet(catalog.At(need.Record), need.Check, now) && !IsExcused(root, session, need));
+            if (hasUnmetNeed || IsInheritedWithoutTtl(root, session))
             {
                 ended.Add(session);
             }
@@ -92,6 +94,10 @@ internal sealed class SessionMonitor
 
         return failed;
     }
+
+    /// <summary>After a recovery from a replica, old sessions end at their next renewal or TTL. This one would have neither.</summary>
+    private static bool IsInheritedWithoutTtl(StoreRoot root, Session session) =>
+        root.LeaseKeys.IsInherited(session.Lease) && root.LeaseKeys.TryGet(session.Lease, out var ttlSeconds) && ttlSeconds == Sessions.EndlessTtlSeconds;
 
     private static bool HasExpired(CheckedEntry? entry) => entry is NodeEntry { IsMember: true } && entry.Find(CheckDefinition.Member)!.At is null;
 

@@ -9,6 +9,9 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <summary>Creates, renews and destroys sessions. Thread-safe.</summary>
 internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
 {
+    /// <summary>The lease TTL of a session without a TTL: a hundred years.</summary>
+    public const long EndlessTtlSeconds = 100L * 365 * 24 * 3600;
+
     /// <summary>The longest TTL, as in Consul.</summary>
     public static readonly TimeSpan MaxTtl = TimeSpan.FromDays(1);
 
@@ -17,9 +20,6 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
 
     /// <summary>Limit of a session's record for a tenant, whose quota counts every session at the same size.</summary>
     private const int MaxTenantSessionBytes = 2048;
-
-    /// <summary>The lease TTL of a session without a TTL: a hundred years.</summary>
-    private const long EndlessTtlSeconds = 100L * 365 * 24 * 3600;
 
     /// <summary>Creates a session, if its node exists and none of its checks is missing or critical.</summary>
     /// <param name="caller">Becomes the session's owner.</param>

@@ -72,6 +72,19 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
         Assert.Equal(session.Id, Assert.Single(new SessionMonitor().Refresh(Store.LocalState, null)).Id);
     }
 
+    [Fact]
+    public async Task After_a_recovery_from_a_replica_only_the_sessions_without_a_ttl_end_at_once()
+    {
+        await Consul.ExternalServices.RegisterAsync(Store.Member, new CatalogRegistration(new NodeRecord("ext", "192.0.2.1"), false, null, []));
+        var endless = new Session(Guid.NewGuid().ToString(), "", "ext", default, Session.Releases, "", [], []);
+        Assert.Null(await Consul.Sessions.CreateAsync(Store.Member, endless, default));
+        Assert.Null(await Consul.Sessions.CreateAsync(Store.Member, endless with { Id = Guid.NewGuid().ToString(), Ttl = "24h" }, Sessions.MaxTtl));
+
+        Store.LocalState.LeaseKeys.MarkAllInherited();
+
+        Assert.Equal(endless.Id, Assert.Single(new SessionMonitor().Refresh(Store.LocalState, null)).Id);
+    }
+
     /// <summary>The member's lease ends twice, as after a pause of the whole cluster. Only the first time does the member return.</summary>
     [Fact]
     public async Task A_session_ends_only_if_its_member_stays_away_for_the_grace()
