@@ -197,7 +197,9 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
             return settings.ManagesMembers ? RejoinWithoutData() : new StartPlan.Refuse(StartMessages.HasServed(self.Id, settings));
         }
 
-        return self.IsLearner ? new StartPlan.Join(NewIdentity.FromAnswer(self, answer)) : new StartPlan.Refuse(StartMessages.ReplicaIsVoter(self.Id, settings));
+        return self.IsLearner
+            ? new StartPlan.Join(NewIdentity.FromAnswer(self, answer))
+            : new StartPlan.Refuse(StartMessages.ReplicaIsVoter(self.Id, settings));
     }
 
     /// <summary>Decides for a member that cannot create a cluster.</summary>

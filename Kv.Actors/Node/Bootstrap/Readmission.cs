@@ -62,8 +62,8 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
         if (IsUnrelated(answer, old))
         {
             throw new InvalidDataException(
-                $"{reason}. The cluster of {MemberLists.SenderOf(answer)} was bootstrapped empty and does not have this member's data, which may be the last copy. "
-                + $"Save it first: {save}. "
+                $"{reason}. The cluster of {MemberLists.SenderOf(answer)} was bootstrapped empty and does not have this member's data, "
+                + $"which may be the last copy. Save it first: {save}. "
                 + $"To continue with it, stop that cluster and run kvactors recover here. To give it up: "
                 + $"{RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "replaced")}");
         }

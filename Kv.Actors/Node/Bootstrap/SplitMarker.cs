@@ -14,9 +14,7 @@ internal static class SplitMarker
     {
         var data = settings.DataDir;
         var wal = settings.WalDir;
-        var join = settings.ManagesMembers
-            ? $"{RecoveryAdvice.SetAside(data, wal, "replaced")}, and start {settings.Name} again"
-            : StartMessages.Replace(settings);
+        var join = AdviseOnJoining(other, settings);
         var sides = own.Id == other.Lineage.Id
             ? $"{settings.Name} runs on an old volume from when it was the only voter, and the cluster of member {other.Self.Label} has grown since"
             : $"{settings.Name} has data of lineage {own.Description}, and member {other.Self.Label} has data of lineage {other.Lineage.Description}";
@@ -44,6 +42,18 @@ internal static class SplitMarker
 
     /// <summary>Deletes the marker, because an operator has chosen this member's data.</summary>
     public static void Clear(IDisk disk, string dataDir) => DataLayout.DeleteDurably(disk, dataDir, DataLayout.Split);
+
+    /// <summary>Emptied members whose flags do not name the other side would bootstrap a third cluster with each other.</summary>
+    private static string AdviseOnJoining(LineageSide other, KvSettings settings)
+    {
+        var setAside = RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "replaced");
+        if (!settings.InitialMembers.Any(member => other.Self.IsAt(member.PeerUrls)))
+        {
+            return $"{setAside}; then, with the endpoints of the other side: {StartMessages.Join(settings)}";
+        }
+
+        return settings.ManagesMembers ? $"{setAside}, and start {settings.Name} again" : StartMessages.Replace(settings);
+    }
 
     private static string PathIn(string dataDir) => DataLayout.PathOf(dataDir, DataLayout.Split);
 }

@@ -96,7 +96,8 @@ internal static class StartMessages
     public static string Replace(KvSettings settings, string member = "ID") =>
         $"etcdctl member remove {member}; {RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "replaced")}; {Join(settings)}";
 
-    private static string Join(KvSettings settings) => RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls, isLearner: settings.IsReplica);
+    /// <summary>The commands that add this member to a cluster.</summary>
+    public static string Join(KvSettings settings) => RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls, isLearner: settings.IsReplica);
 
     private static string NotRestored(string? why) => why is null ? "" : $". This member restores no backup: {why}";
 }

@@ -42,6 +42,25 @@ internal static class ReportMerger
         };
     }
 
+    /// <summary>Finds the reports with the same cluster id whose leader is not in one cluster with that of the best report.</summary>
+    public static IEnumerable<Finding> FindSplits(StatusReport best, IEnumerable<StatusReport> others)
+    {
+        if (LeaderOf(best) is not { } leader)
+        {
+            return [];
+        }
+
+        var apart = others.Where(report => LeaderOf(report) is { } other && !(Lists(best, other) && Lists(report, leader)));
+        return apart.DistinctBy(static report => LeaderOf(report)!.Id).Select(report => new Finding(
+            "cluster-split", Severity.Failure,
+            $"The endpoints belong to two clusters that both take writes. {leader.Name} leads the one shown here, and {LeaderOf(report)!.Name} the other.",
+            "Run this command for each side, and stop the one whose data you do not want: see \"A split cluster\" in docs/operating/recovery.md."));
+
+        static bool Lists(StatusReport report, StatusReport.MemberRow member) => report.Members.Any(row => row.Id == member.Id);
+    }
+
+    private static StatusReport.MemberRow? LeaderOf(StatusReport report) => report.Members.FirstOrDefault(static row => row.State == "leader");
+
     private static string HealthOf(StatusReport.MemberRow row, List<Finding> findings) =>
         StatusReport.HealthOf(findings.Where(finding => finding.Member == row.Name));
 

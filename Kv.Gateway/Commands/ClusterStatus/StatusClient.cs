@@ -37,8 +37,10 @@ internal sealed class StatusClient(EtcdClientOptions connection, bool wantsBundl
         errors.AddRange(foreign.Select(static answer => $"{answer.Endpoint.Authority} belongs to another cluster"));
         var failed = errors.Select(static error => new Finding(
             "endpoint-failed", Severity.Warning, $"{error.TrimEnd('.')}.", "If the member is running, check --endpoints and the way to its client port."));
-        var merged = ReportMerger.Merge(best, reports.Where(report => report.Cluster == best.Cluster));
-        return merged with { Findings = [.. merged.Findings.Concat(failed).OrderByDescending(static finding => finding.Severity)] };
+        var own = reports.FindAll(report => report.Cluster == best.Cluster);
+        var merged = ReportMerger.Merge(best, own);
+        var findings = ReportMerger.FindSplits(best, own).Concat(merged.Findings).Concat(failed);
+        return merged with { Findings = [.. findings.OrderByDescending(static finding => finding.Severity)] };
     }
 
     /// <summary>Prefers the side of a partition that has the leader, and a member that has this command.</summary>

@@ -90,9 +90,22 @@ internal static class LimitRules
 
     private static string OutlookOf(LimitFigures limit) => limit.IsRefusing ? "It has refused clients in the last minute. " : TimeLeft(limit.SecondsLeft);
 
+    private static bool HaveVotersRoom(ClusterFacts cluster, string name)
+    {
+        var limits = cluster.Members.Where(static member => !member.IsLearner).SelectMany(static member => member.Health.Limits);
+        var named = limits.Where(limit => limit.Name == name).ToList();
+        return named.Count > 0 && !named.Exists(IsShort);
+    }
+
     private static Finding OfStore(ClusterFacts cluster, MemberFacts member, LimitFigures limit)
     {
         var kind = LimitKind.Of(limit.Name);
+        if (member.IsReplica && HaveVotersRoom(cluster, limit.Name))
+        {
+            var advice = $"The voters have room. Give {member.Name} their memory and quotas, and restart it.";
+            return Explain(cluster, member, limit) with { Advice = OutlookOf(limit) + advice };
+        }
+
         var finding = Explain(cluster, member, limit) with { Member = null };
         return HasHistory(cluster, kind)
             ? finding with { Advice = OutlookOf(limit) + AdviceFor(cluster, kind), Command = cluster.CompactCommand }

@@ -19,7 +19,7 @@ internal static class SpeedRules
         .SelectMany(member => new[]
         {
             SlowDisk(member), SlowLink(cluster, member), Flapping(cluster, member) ?? Restarting(cluster, member),
-            LateAnswers(cluster, member), Behind(cluster, member), ReplicaBehind(member),
+            LateAnswers(cluster, member), Behind(cluster, member), ReplicaBehind(cluster, member),
         })
         .OfType<Finding>();
 
@@ -115,7 +115,7 @@ internal static class SpeedRules
         return answers.LongestMs > LongDelayMs ? finding : finding with { Severity = Severity.Notice };
     }
 
-    private static Finding? ReplicaBehind(MemberFacts member)
+    private static Finding? ReplicaBehind(ClusterFacts cluster, MemberFacts member)
     {
         if (member.Figures is not { ReplicaLagSeconds: > FarBehindSeconds })
         {
@@ -125,7 +125,7 @@ internal static class SpeedRules
         var summary = member.LagSeconds is { } seconds
             ? $"The data of the replica {member.Name} is {Words.Time(seconds)} old."
             : $"The replica {member.Name} has not caught up yet.";
-        var advice = member.LacksLeader
+        var advice = member.LacksLeader || !cluster.HasLeader
             ? "It has no leader, and serves only serializable reads and watches. If the voters are lost for good, see docs/operating/sites.md."
             : "This is normal shortly after a start. If it grows, the replica's network, disk or CPU is too slow.";
         return member.Warn("replica-behind", member.LagSeconds, summary, advice);

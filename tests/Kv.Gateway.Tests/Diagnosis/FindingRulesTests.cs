@@ -183,6 +183,20 @@ public sealed partial class FindingRulesTests
     }
 
     [Fact]
+    public void A_replica_with_a_small_quota_is_no_reason_to_compact()
+    {
+        var leader = Leader();
+        leader.Health.Limits.Add(new LimitFigures { Name = "quota", Size = 1000, Used = 100 });
+        var replica = Replica(2, new() { Limits = { new LimitFigures { Name = "quota", Size = 100, Used = 100 } } });
+
+        var findings = FindingRules.Find(Of(leader, replica) with { Store = new MvccStats(10, 100, 0) });
+
+        var finding = Assert.Single(findings, static finding => finding.Id == "quota-limit");
+        Assert.Equal((replica.Name, null), (finding.Member, finding.Command));
+        Assert.StartsWith("The voters have room", finding.Advice, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Every_alert_has_a_finding()
     {
         var covered = _cases.Where(static one => one.Key.StartsWith("Kv", StringComparison.Ordinal) && one.Value.Ids.Length > 0);

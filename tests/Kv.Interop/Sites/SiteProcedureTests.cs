@@ -117,6 +117,7 @@ public sealed partial class SiteProcedureTests
         }
 
         await Task.WhenAll("abc".Select(name => cluster[name].LogHasAsync("the cluster is split")));
+        await cluster['a'].LogHasAsync("with the endpoints of the other side: etcdctl member add a");
         Assert.Equal("after\n", await cluster.DoAsync('d', "etcdctl get key --print-value-only"));
         await cluster.RepeatAsync('d', $"kvactors backups {bucket} 2>&1 | grep -q refused");
         var timelines = Directory.GetDirectories(bucket);
@@ -125,6 +126,34 @@ public sealed partial class SiteProcedureTests
             var values = await Task.WhenAll(timelines.Select(timeline => ValueInAsync(cluster, timeline)));
             return values.Order().SequenceEqual(["after", "lost"]);
         });
+    }
+
+    [InteropFact("etcdctl", "curl")]
+    public async Task A_replica_that_continues_with_a_later_backup_also_ends_the_old_leases()
+    {
+        await using var cluster = new SiteCluster("1112");
+        var bucket = Directory.CreateDirectory(Path.Combine(cluster['d'].Scratch, "bucket")).FullName;
+        await cluster.StartVotersAsync(_ => [$"--backup-to={bucket}"]);
+        await cluster.AddAsync('a', 'd', "--replica");
+        await cluster['d'].TerminateAsync();
+        var lease = (await cluster.DoAsync('a', "etcdctl lease grant 3600")).Split(' ')[1];
+        await cluster.DoAsync('a', $"etcdctl put lock held --lease={lease}");
+        await cluster.RepeatAsync('a', $"kvactors backups {bucket} | grep -q 'revision 2'");
+        using var outage = cluster.CutSites();
+
+        var url = cluster['d'].AdvertisedPeerUrl;
+        var member = $"--name=d --data-dir={cluster['d'].DataDir} --replica --initial-advertise-peer-urls={url}";
+        await Task.WhenAll("abc".Select(name => cluster[name].KillAsync()));
+        var output = await cluster.DoAsync('d', $"kvactors recover --yes {member} --restore-from={bucket} --restore-members=d={url}");
+        Assert.Contains("Leases and sessions end", output, StringComparison.Ordinal);
+        await cluster.StartAsync('d');
+
+        Assert.Equal("held\n", await cluster.RepeatAsync('d', "etcdctl get lock --print-value-only"));
+        Assert.Contains("lease not found", (await cluster.ShellFor("d").RunAsync($"etcdctl lease keep-alive --once {lease}")).Error, StringComparison.Ordinal);
+
+        // The old site returns, and cannot reach the new one.
+        await Task.WhenAll("abc".Select(name => cluster[name].LaunchAsync()));
+        await cluster.ShellFor("ad").FindingAsync("cluster-split", "two clusters that both take writes");
     }
 
     private static async Task<DateTimeOffset> CompleteAtAsync(SiteCluster cluster)
