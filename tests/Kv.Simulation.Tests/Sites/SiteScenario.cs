@@ -9,7 +9,10 @@ internal sealed class SiteScenario(SimWorld world)
     /// <summary>The names of the checks, with which their failures begin.</summary>
     public const string RoleRule = "replica's role", LagRule = "replica's lag", PriorityRule = "leader priority";
 
-    private static readonly TimeSpan _joinTime = TimeSpan.FromMinutes(3), _checkInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _checkInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>The first replica needs an answer from every member at once, which is rare while the links lose many messages.</summary>
+    private static readonly TimeSpan _joinTime = TimeSpan.FromMinutes(20);
 
     /// <summary>An operator's choice of the leader may be followed by the longest wait for a voter that has failed.</summary>
     private static readonly TimeSpan _settleTime = TimeSpan.FromMinutes(22);

@@ -107,6 +107,7 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
 
         if (world.MemberOn(machine) is not { } member)
         {
+            MakeRoomForReplica(through, machine);
             Add(through, machine);
         }
         else if (world.IsMember(machine))
@@ -152,6 +153,16 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
     {
         _ended = true;
         FollowAll();
+    }
+
+    /// <summary>Promotes a plain learner, which may take the only place for a new replica.</summary>
+    private void MakeRoomForReplica(SimMachine through, SimMachine machine)
+    {
+        var plain = world.Used.Where(other => !world.Setup.IsReplica(other.Number)).Select(world.MemberOn);
+        if (world.Setup.IsReplica(machine.Number) && plain.FirstOrDefault(static member => member is { IsLearner: true }) is { } learner)
+        {
+            Ask(through, async node => await node.Membership.PromoteAsync(learner.Id));
+        }
     }
 
     private void Add(SimMachine through, SimMachine on)
