@@ -184,7 +184,9 @@ public static class EtcdFlags
                 "pre-vote", Bool, Clustering, "kv.raft.pre-vote",
                 "A member asks the others whether it could win an election before it starts one, so that it does not disturb the leader."),
             Yes("max-learners", Count, Clustering, "kv.cluster.max-learners", "Largest number of learners in the cluster.") with { Max = int.MaxValue },
-            Yes("replica", Bool, Clustering, "kv.cluster.replica", "Joins as a replica: a member without a vote that serves all clients (docs/operating/sites.md)."),
+            Yes(
+                "replica", Bool, Clustering, "kv.cluster.replica",
+                "Joins as a replica: a member without a vote that serves all clients (docs/operating/sites.md)."),
             Yes(
                 "leader-priority", Count, Clustering, "kv.cluster.leader-priority",
                 "Leadership moves to the healthy voter with the highest priority. 0 is no preference.") with { Max = int.MaxValue },

@@ -190,7 +190,7 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
         return changed;
     }
 
-    /// <summary>Removes the outdated files that only replicas are receiving. A replica keeps the segments that it has, and gets the rest from a newer one.</summary>
+    /// <summary>Removes the outdated files that only replicas are receiving. A replica keeps its segments, and gets the rest from a newer one.</summary>
     /// <returns>The transfers that failed with them.</returns>
     public IReadOnlyList<OutgoingSnapshot> GiveUpOutdated(Func<NodeId, bool> isReplica, MonotonicTime now)
     {

@@ -50,7 +50,7 @@ public enum PeerRpc : byte
     /// <summary>The member's clients and counters by tenant, as JSON; empty request. Since data version 4.</summary>
     TenantLoads = 14,
 
-    /// <summary>Asks whether the member supports replicas; empty request and response. Releases up to 0.4.0 do not answer this call or the later ones.</summary>
+    /// <summary>Asks whether the member supports replicas; empty request and response. Releases up to 0.4.0 lack this call and the later ones.</summary>
     SupportsReplicas = 15,
 
     /// <summary>Tells a replica that its data differs from that of the voters; empty request and response.</summary>

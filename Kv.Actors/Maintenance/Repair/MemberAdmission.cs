@@ -13,7 +13,7 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Repair;
 
-/// <summary>On the leader, admits processes without data: in place of the member that they were, as a new member if the cluster should grow, or as a replica.</summary>
+/// <summary>On the leader, admits processes without data: in place of the member that they were, to grow the cluster, or as a replica.</summary>
 /// <remarks>The process repeats its request until the member list shows its new id. Followers forward the request to the leader.</remarks>
 /// <param name="settings">The learner limit and the cluster size.</param>
 /// <param name="size">The desired members.</param>

@@ -48,7 +48,7 @@ internal sealed class ReplicaFeature(RunningCore node, CancellationToken stoppin
         node.TopLevel.Start(ActorProps.Of(() => new ReplicaLagActor(setup, raft, lag)), "replica-lag");
     }
 
-    /// <summary>Makes the cluster's record of this member follow its setting. The caller has just published the member, so the state is recent.</summary>
+    /// <summary>Records a new replica, or stops one that lacks its setting. The caller has just published the member, so the state is recent.</summary>
     /// <returns>None, or <see cref="KvError.Stopped"/> if the node has ended.</returns>
     public async Task<KvError> RegisterAsync()
     {
@@ -65,9 +65,17 @@ internal sealed class ReplicaFeature(RunningCore node, CancellationToken stoppin
             return KvError.None;
         }
 
+        if (!isWanted)
+        {
+            // As a plain learner it would count towards the cluster size, and could raise alarms.
+            _setup.Ended.TrySetResult(new NodeExitReason(
+                $"this member is a replica: start it with --replica. To make it a voter, then run: etcdctl member promote {self.Id}"));
+            return KvError.Stopped;
+        }
+
         var registration = new ReplicaRegistration(_setup, node.Actors);
         var logged = "";
-        while (await registration.RegisterAsync(isWanted).ConfigureAwait(false) is { } obstacle)
+        while (await registration.RegisterAsync().ConfigureAwait(false) is { } obstacle)
         {
             if (obstacle.IsLasting)
             {
@@ -88,11 +96,11 @@ internal sealed class ReplicaFeature(RunningCore node, CancellationToken stoppin
             await Task.Delay(_retryPause, _setup.Shared.Clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        log.Info(isWanted ? "this member is now a replica" : "this member has started without --replica, and is now a plain learner");
+        log.Info("this member is now a replica");
         return KvError.None;
     }
 
-    /// <summary>Continues with the last run's point, so that the lag is known without a leader. A time in the future means that the clock was changed.</summary>
+    /// <summary>Continues with the last run's point, so that the lag is known without a leader. A future time means that the clock was changed.</summary>
     private void ResumeLag()
     {
         var clock = _setup.Shared.Clock;

@@ -41,11 +41,11 @@ internal sealed class ReplicaRegistration(NodeSetup setup, NodeActors actors)
     /// <returns>Null when it is in force.</returns>
     public Task<Obstacle?> EnableAsync() => IsEnabled ? Task.FromResult<Obstacle?>(null) : ProposeAsync(new ReplicaSet());
 
-    /// <summary>Records whether this member is a replica.</summary>
+    /// <summary>Records that this member is a replica.</summary>
     /// <returns>Null when that is applied.</returns>
-    public async Task<Obstacle?> RegisterAsync(bool isReplica) =>
+    public async Task<Obstacle?> RegisterAsync() =>
         await CheckMembersAsync(setup.Settings.AdvertisePeerUrls).ConfigureAwait(false)
-        ?? await ProposeAsync(new ReplicaSet { MemberId = setup.Member.Status.Self.Value, IsReplica = isReplica }).ConfigureAwait(false);
+        ?? await ProposeAsync(new ReplicaSet { MemberId = setup.Member.Status.Self.Value }).ConfigureAwait(false);
 
     private async Task<Obstacle?> ProposeAsync(ReplicaSet entry)
     {

@@ -422,7 +422,7 @@ internal sealed partial class StateMachine
         _dataVersion = Math.Max(_dataVersion, DataVersion.HasReplicas);
         if (_members.Find(new NodeId(entry.MemberId)) is { IsLearner: true } learner)
         {
-            _members = _members.With(learner with { IsReplica = entry.IsReplica });
+            _members = _members.With(learner with { IsReplica = true });
         }
     }
 

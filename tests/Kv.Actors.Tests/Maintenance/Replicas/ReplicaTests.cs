@@ -40,11 +40,14 @@ public sealed class ReplicaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_role_follows_the_setting_until_a_promotion()
+    public async Task A_replica_needs_its_setting_until_a_promotion()
     {
         var id = (await AddAsync("r")).Status.Self;
-        await RestartAsync("r", "");
-        Assert.True(Members.Find(id) is { IsLearner: true, IsReplica: false });
+        await _cluster.StopAsync("r");
+        var withoutSetting = await _cluster.StartAsync("r", publish: false);
+        Assert.Equal(KvError.Stopped, await withoutSetting.PublishAsync().WaitAsync(TestCluster.Patience));
+        Assert.StartsWith("this member is a replica: start it with --replica", (await withoutSetting.Ended).Reason, StringComparison.Ordinal);
+        Assert.True(Members.IsReplica(id));
 
         await RestartAsync("r", AsReplica);
         await Eventually.HoldsAsync(async () => (await Voter.Membership.PromoteAsync(id)).Ok);
@@ -73,8 +76,10 @@ public sealed class ReplicaTests : IAsyncLifetime
         await _cluster.PutAsync("a", "large", new string('v', 10_000));
         await _cluster.ConvergedAsync();
 
-        Assert.Equal(KvError.NoSpace, (await replica.ProposeAsync<PutResponse>(Put("k", "v"))).Error);
-        Assert.True((await replica.ProposeAsync<DeleteRangeResponse>(Delete("none"))).Ok);        // follows any alarm that the replica has proposed
+        var put = await replica.ProposeAsync<PutResponse>(Put("k", "v")).WaitAsync(TestCluster.Patience);
+        var afterAnyAlarm = await replica.ProposeAsync<object>(Delete("none")).WaitAsync(TestCluster.Patience);
+
+        Assert.Equal((KvError.NoSpace, KvError.None), (put.Error, afterAnyAlarm.Error));
         Assert.Empty(Voter.PublishedState.Current.Alarms.All);
     }
 
