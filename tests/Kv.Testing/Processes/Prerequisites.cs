@@ -143,6 +143,10 @@ public static class Prerequisites
                 yield return OnPath("setpriv");
                 yield return PostgresPrograms is null ? "the PostgreSQL server is not installed" : null;
                 break;
+            case ["old-glibc"]:
+                yield return Obstacle("gcc", "readelf");
+                yield return Try("KV_INTEROP_SYSROOTS is not a folder of build/packaging/sysroot", "ls \"$KV_INTEROP_SYSROOTS\"/glibc-*/installed");
+                break;
             case ["patroni-4"]:
                 yield return Try("KV_INTEROP_PATRONI_4 is not a folder with Patroni 4", "grep -q \"'4[.]\" \"$KV_INTEROP_PATRONI_4/patroni/version.py\"");
                 break;
