@@ -1,5 +1,4 @@
 using System.Text;
-using Akka.Event;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;

@@ -1,4 +1,3 @@
-using Akka.Event;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
