@@ -9,13 +9,23 @@ runs:
       run: |
         git config --system --add safe.directory '*'
         sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/debian.sources
-    - uses: actions/setup-dotnet@v4
+    # In cgroup v2, a group with processes cannot pass controllers to its children, so the container's processes move into a group of their own.
+    # Later steps join the group of the first process.
+    - name: Let the tests limit memory and CPU
+      shell: bash
+      run: |
+        cd /sys/fs/cgroup
+        mkdir job
+        mapfile -t processes < cgroup.procs
+        for process in "${processes[@]}"; do echo "$process" > job/cgroup.procs || true; done
+        echo '+memory +cpu' > cgroup.subtree_control
+    - uses: actions/setup-dotnet@v5
       with:
         dotnet-version: 10.0.x
-    - uses: actions/setup-node@v4
+    - uses: actions/setup-node@v6
       with:
         node-version: 20
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
