@@ -13,10 +13,11 @@ public static class KvActorsBuilderExtensions
     /// Adds a server. Projects that refer to it get its URL as a connection string, which <c>AddKvClient</c> of Kv.Client finds if
     /// the resource is named <c>kv</c>.
     /// </summary>
+    /// <remarks>A published application gets a container instead of the process: the image <c>kvactors</c> of this version, with a volume.</remarks>
     /// <param name="builder">The application.</param>
     /// <param name="name">Name of the resource.</param>
     /// <param name="port">Port for clients; null for any free port.</param>
-    /// <param name="dataDirectory">Folder for its data, which is kept; null for a temporary folder at each start.</param>
+    /// <param name="dataDirectory">Folder for its data, which is kept; null for a temporary folder at each start. Publishing ignores it.</param>
     /// <example><code>
     /// var kv = builder.AddKvActors("kv");
     /// builder.AddProject&lt;Projects.Shop&gt;("shop").WithReference(kv).WaitFor(kv);
@@ -25,6 +26,11 @@ public static class KvActorsBuilderExtensions
         this IDistributedApplicationBuilder builder, [ResourceName] string name, int? port = null, string? dataDirectory = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        if (builder.ExecutionContext.IsPublishMode)
+        {
+            return KvActorsContainer.Add(builder, new KvActorsResource(name), port);
+        }
+
         var data = dataDirectory ?? Directory.CreateTempSubdirectory("kv-aspire-").FullName;
         if (dataDirectory is null)
         {
