@@ -1,4 +1,3 @@
-using Kv.Simulation.Checkers;
 using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.Sites;

@@ -1,5 +1,4 @@
 using Kv.Actors.Raft;
-using Kv.Simulation.Checkers;
 using Kv.Simulation.Machines;
 using Kv.Testing.Scheduling;
 using Xunit;
