@@ -25,7 +25,7 @@ internal sealed class BitnamiVariables
     private static readonly (string Name, bool IsSwitch, string Instead)[] _refused =
     [
         ("ETCD_DISASTER_RECOVERY", true, "a cluster that has lost its majority is never restored automatically; see 'kvactors recover --help'"),
-        ("ETCD_ON_K8S", true, "the chart's scripts are not in this image; use the manifest of docs/operating/kubernetes.md, or ETCD_MANAGE_MEMBERS"),
+        ("ETCD_ON_K8S", true, "the chart's scripts are not in this image; use the chart of docs/operating/kubernetes.md, or ETCD_MANAGE_MEMBERS"),
         ("ETCD_SNAPSHOTS_DIR", false, "use ETCD_BACKUP_DIR for scheduled backups"),
         ("ETCD_SNAPSHOT_HISTORY_LIMIT", false, "use ETCD_BACKUP_KEEP for scheduled backups"),
     ];

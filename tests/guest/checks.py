@@ -31,7 +31,9 @@ def heap_limit(metrics: str) -> float:
 
 def manifest_pod(number: int, members: int) -> dict[str, Any]:
     """Returns the StatefulSet's pod, with stand-ins only for what needs an API server."""
-    stateful_set, settings, *_ = yaml.safe_load_all(pathlib.Path('/repository/build/kubernetes/kvactors.yaml').read_bytes())
+    objects = yaml.safe_load_all(pathlib.Path('/repository/build/kubernetes/kvactors.yaml').read_bytes())
+    by_kind = {item['kind']: item for item in objects if item}
+    stateful_set, settings = by_kind['StatefulSet'], by_kind['ConfigMap']
     name = f'kvactors-{number}'
     spec = stateful_set['spec']['template']['spec']
     container = spec['containers'][0]

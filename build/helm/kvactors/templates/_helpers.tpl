@@ -1,0 +1,82 @@
+{{/* The name of the StatefulSet, whose pods need 11 more characters in a label. */}}
+{{- define "kvactors.fullname" -}}
+{{- $name := .Values.nameOverride | default .Chart.Name -}}
+{{- $full := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) -}}
+{{- .Values.fullnameOverride | default $full | trunc 52 | trimSuffix "-" -}}
+{{- end -}}
+
+{{/* A selector cannot change, and that of kvactors.yaml has only this label. So its value is the full name, which is unique in the namespace. */}}
+{{- define "kvactors.selector" -}}
+app.kubernetes.io/name: {{ include "kvactors.fullname" . | quote }}
+{{- end -}}
+
+{{- define "kvactors.labels" -}}
+{{ include "kvactors.selector" . }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service | quote }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | quote }}
+{{- end -}}
+
+{{/* Takes a list of the context and the suffix of the name. The labels come last, so that a caller can add some. */}}
+{{- define "kvactors.metadata" -}}
+{{- $root := first . -}}
+metadata:
+  name: {{ print (include "kvactors.fullname" $root) (last .) | quote }}
+  namespace: {{ $root.Release.Namespace | quote }}
+  labels:
+    {{- include "kvactors.labels" $root | nindent 4 }}
+{{- end -}}
+
+{{- define "kvactors.image" -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- end -}}
+
+{{- define "kvactors.containerSecurity" -}}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end -}}
+
+{{/* The fields that the members' pods share with the pod of helm test. */}}
+{{- define "kvactors.podFields" -}}
+securityContext:
+  {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- with get $.Values $field }}
+{{ $field }}:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "kvactors.tlsSecret" -}}
+{{- .Values.tls.existingSecret | default (printf "%s-tls" (include "kvactors.fullname" .)) -}}
+{{- end -}}
+
+{{/* Helm reads the numbers of a values file as floats, and would print a large one with an exponent. */}}
+{{- define "kvactors.text" -}}
+{{- if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else }}{{ . }}{{ end -}}
+{{- end -}}
+
+{{/* The bytes of a quantity such as 10Gi. */}}
+{{- define "kvactors.bytes" -}}
+{{- $text := include "kvactors.text" . -}}
+{{- $units := dict "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- $unit := regexFind "[a-zA-Z]+$" $text -}}
+{{- mulf (trimSuffix $unit $text | float64) (get $units $unit | default 1) | int64 -}}
+{{- end -}}
+
+{{/* The ports for clients, as a YAML list. */}}
+{{- define "kvactors.clientPorts" -}}
+- { name: client, port: 2379 }
+{{- if .Values.consul.enabled }}
+- { name: consul, port: 8500 }
+- { name: dns-tcp, port: 8600 }
+- { name: dns-udp, port: 8600, protocol: UDP }
+{{- end }}
+{{- if .Values.zookeeper.enabled }}
+- { name: zookeeper, port: 2181, appProtocol: tcp }
+{{- end }}
+{{- end -}}
