@@ -6,18 +6,18 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
 using Xunit;
+using static Kv.Interop.KubeCluster;
 
 namespace Kv.Interop;
 
 /// <summary>The manifest and the commands of docs/operating/kubernetes.md, under the real StatefulSet and disruption controllers.</summary>
 [Heavy]
 [SystemTier(Suite.Kubernetes)]
-public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : IDisposable
+public sealed class KubernetesManifestTests(ITestOutputHelper output) : IDisposable
 {
     private const int Writers = 20, WritesEachSecond = 50;
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-manifest-").FullName;
@@ -28,7 +28,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
     public Task The_manual_s_members_serve_with_tls_and_survive_restarts_and_a_drain() => RunAsync(async (nodes, run) =>
     {
         var started = Stopwatch.GetTimestamp();
-        var plain = Manual.Commands("operating/kubernetes.md", "Three members");
+        var plain = Manual.Commands("operating/kubernetes.md", "Without Helm");
         Assert.EndsWith("OK\ngreeting\nhello\n", await run(plain[0]), StringComparison.Ordinal);
         output.WriteLine($"from nothing to a write: {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s");
         var template = Path.Combine(KvServer.Repository(), "clients", "Kv.Templates", "content", "kvactors-akka", "kubernetes.yaml");
@@ -83,11 +83,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
                 await TimedAsync($"scaled to {size}", scale.Replace("--replicas=5", $"--replicas={size}", StringComparison.Ordinal) + Until(size));
             }
 
-            var before = await run("kubectl exec kvactors-0 -- etcdctl member list | grep kvactors-1");
-            await TimedAsync(
-                "volume replaced", VolumeCommand.Match(File.ReadAllText(Path.Combine(KvServer.Repository(), "docs", "operating", "kubernetes.md"))).Value
-                    + $"\nuntil [ \"$(kubectl exec kvactors-0 -- etcdctl member list | grep -c '^{before.Split(',')[0]},')\" = 0 ]; do sleep 0.2; done"
-                    + Until(5));
+            await TimedAsync("volume replaced", ReplaceVolume() + Until(5));
             await TimedAsync(
                 "scaled to 1",
                 "kubectl scale statefulset/kvactors --replicas=1\nkubectl wait --for=delete --timeout=60s pod/kvactors-1 pod/kvactors-2 "
@@ -103,11 +99,6 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
         Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
         Assert.True(nodes.Restarts == 0, string.Join('\n', nodes.RestartReports));
 
-        // Waits until the given number of members have started and are voters.
-        static string Until(int voters) =>
-            $"\nuntil [ \"$(kubectl exec kvactors-0 -- etcdctl member list | grep -c 'started.*false$')/$(kubectl exec kvactors-0 -- "
-            + $"etcdctl member list | wc -l)\" = {voters}/{voters} ]; do sleep 0.2; done";
-
         async Task TimedAsync(string what, string commands)
         {
             var began = Stopwatch.GetTimestamp();
@@ -116,39 +107,28 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
         }
     });
 
-    [GeneratedRegex("kubectl delete pvc data-[^`]+")]
-    private static partial Regex VolumeCommand { get; }
-
-    /// <summary>
-    /// Runs a test on a control plane with four nodes. The test gets a function that runs the manual's commands in a folder with the manifests.
-    /// </summary>
-    private async Task RunAsync(Func<KubeNodes, Func<string, Task<string>>, Task> test)
+    /// <summary>A selector, a volume or a member's name that differed from the released manifest's would be refused, or lose the data.</summary>
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "history")]
+    public Task The_manifest_applies_over_that_of_the_latest_release() => RunAsync(async (nodes, run) =>
     {
-        Prerequisites.Require("pods");
-        await using var store = KvServer.Prepare("store");
-        store.UseFlags($"--initial-cluster=store={store.PeerUrl}");                      // etcd requires this, and may be the program under test
-        await store.LaunchAsync();
-        await using var kube = await KubeApiServer.StartAsync($"--etcd-servers={store.Url}");
-        kube.StartControllers();
-        var dotnet = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../.."));
-        var program = KvServer.Assembly();
-        await using var nodes = await KubeNodes.StartAsync(
-            kube, 4, new Dictionary<string, string[]> { ["kvactors"] = [KvServer.Host == "dotnet" ? Path.Combine(dotnet, "dotnet") : KvServer.Host, program] },
-            dotnet, Path.GetDirectoryName(program)!);
-        foreach (var file in Directory.EnumerateFiles(Path.Combine(KvServer.Repository(), "build", "kubernetes")))
-        {
-            File.Copy(file, Path.Combine(_folder, Path.GetFileName(file)));
-        }
+        await run($"""
+            git -C '{KvServer.Repository()}' show {ReleasedBuild.Latest}:build/kubernetes/kvactors.yaml | kubectl apply -f -
+            kubectl rollout status statefulset/kvactors
+            kubectl exec kvactors-0 -- etcdctl put greeting hello
+            """);
+        var members = await run("kubectl exec kvactors-0 -- etcdctl member list");
 
-        try
-        {
-            await test(nodes, commands => Manual.RunAsync(commands, _folder, nodes.Tools));
-        }
-        catch (Exception failure) when (failure is InvalidOperationException or TimeoutException)
-        {
-            Assert.Fail($"{failure.Message}\n--- pods\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
-        }
-    }
+        var applied = await run("""sed 's/"kvactors:[^"]*"/"kvactors:next"/' kvactors.yaml | kubectl apply -f -""");
+        await run("kubectl rollout status statefulset/kvactors");
+
+        Assert.Contains("statefulset.apps/kvactors configured", applied, StringComparison.Ordinal);
+        Assert.DoesNotContain("created", applied, StringComparison.Ordinal);
+        Assert.Equal(members, await run("kubectl exec kvactors-0 -- etcdctl member list"));
+        Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-2 -- etcdctl get greeting"));
+        Assert.True(nodes.Restarts == 0, string.Join('\n', nodes.RestartReports));
+    });
+
+    private Task RunAsync(Func<KubeNodes, Func<string, Task<string>>, Task> test) => KubeCluster.RunAsync(_folder, test);
 
     /// <summary>Clients that write distinct keys at a steady rate to a ready member, and retry on another member if it stops.</summary>
     private sealed class Load : IAsyncDisposable

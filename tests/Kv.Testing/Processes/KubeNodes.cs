@@ -12,6 +12,7 @@ namespace Kv.Testing.Processes;
 /// <code>
 ///  pod without a node      bound to a schedulable node, preferably an empty one
 ///  pod on a node           started by bubblewrap as process 1, under the pod's user; its probes are run
+///  pod that runs once      reported as succeeded or failed when its process ends
 ///  pod to be deleted       gets SIGTERM, then SIGKILL after its grace period, and is removed once it has ended
 /// </code>
 /// All pods share this machine's loopback interface. At each start, a pod gets a new address in 127.77.0.0/16, which replaces 0.0.0.0 in its
@@ -22,18 +23,18 @@ public sealed partial class KubeNodes : IAsyncDisposable
 {
     private const string MergePatch = "application/merge-patch+json";
     private const int HostsFileBytes = 4096;
+    private static int _addresses = Environment.ProcessId % 60 * 1000;     // shared, because several control planes can run at once
     private readonly KubeApiServer _kube;
     private readonly IReadOnlyDictionary<string, string[]> _programs;
     private readonly string[] _folders;
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-pods-").FullName;
-    private readonly Dictionary<string, Pod> _pods = [];
+    private readonly Dictionary<string, KubePod> _pods = [];
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _over = new();
     private readonly HttpClient _probes = new() { Timeout = TimeSpan.FromSeconds(3) };
     private readonly BlockingCollection<Action> _launches = [];
     private readonly ConcurrentQueue<string> _restarts = [];
     private Task _running = Task.CompletedTask;
-    private int _addresses;
 
     private KubeNodes(KubeApiServer kube, IReadOnlyDictionary<string, string[]> programs, string[] folders)
     {
@@ -56,7 +57,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
     /// <summary>For each of the <see cref="Restarts"/>, the cause and the pod's last output.</summary>
     public IReadOnlyList<string> RestartReports => [.. _restarts];
 
-    /// <summary>A folder with a <c>kubectl</c> wrapper that also supports <c>exec</c> for these pods.</summary>
+    /// <summary>A folder with wrappers of <c>kubectl</c>, which also supports <c>exec</c> for these pods, and of <c>helm</c>.</summary>
     public string Tools => Path.Combine(_folder, "bin");
 
     /// <summary>Addresses of the ready pods of a namespace, by name.</summary>
@@ -104,11 +105,12 @@ public sealed partial class KubeNodes : IAsyncDisposable
     {
         var nodes = new KubeNodes(kube, programs, folders);
         Directory.CreateDirectory(nodes.Tools);
-        var kubectl = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Select(static folder => Path.Combine(folder, "kubectl")).First(File.Exists);
+        var withoutWrappers = $"PATH={Quote(Environment.GetEnvironmentVariable("PATH") ?? "")}";
         nodes.WriteScript("bin/kubectl", $"""
             if [ "$1" = exec ]; then pod=$2; shift 3; exec "{nodes._folder}/exec-$pod" "$@"; fi
-            exec {kubectl} --kubeconfig={kube.KubeConfig} "$@"
+            {withoutWrappers} exec kubectl --kubeconfig={kube.KubeConfig} "$@"
             """);
+        nodes.WriteScript("bin/helm", $"{withoutWrappers} exec helm --kubeconfig={kube.KubeConfig} \"$@\"");
         for (var i = 1; i <= count; i++)
         {
             var node = new JsonObject
@@ -188,16 +190,23 @@ public sealed partial class KubeNodes : IAsyncDisposable
         }
         else if (pod is null)
         {
+            var number = Interlocked.Increment(ref _addresses);
             lock (_gate)
             {
-                pod = _pods[id] = new Pod(space, name, $"127.77.{_addresses / 250}.{(_addresses++ % 250) + 1}", spec["spec"]!.DeepClone());
+                _pods[id] = new KubePod(spec.DeepClone(), $"127.77.{number / 250}.{(number % 250) + 1}");
             }
 
             await PublishNamesAsync();
-            await StartAsync(pod);
-            await TellAsync(pod, path);
         }
-        else if (!pod.Process!.IsRunning)
+        else if (pod.Process is null)
+        {
+            await StartWhenPossibleAsync(pod, path);
+        }
+        else if (pod.RunsOnce)
+        {
+            await ReportEndAsync(pod, path);
+        }
+        else if (!pod.Process.IsRunning)
         {
             var code = await pod.Process.Ended;
             if (code == 0 && await IsScaledAwayAsync(pod))
@@ -215,8 +224,39 @@ public sealed partial class KubeNodes : IAsyncDisposable
         }
     }
 
+    /// <summary>A pod waits for its secrets and config maps, which may be created after it.</summary>
+    private async Task StartWhenPossibleAsync(KubePod pod, string path)
+    {
+        try
+        {
+            await StartAsync(pod);
+            await TellAsync(pod, path);
+        }
+        catch (KeyNotFoundException missing)
+        {
+            Record(pod, $"waits: {missing.Message}");
+        }
+    }
+
+    private async Task ReportEndAsync(KubePod pod, string path)
+    {
+        if (pod is { Phase: "Running", Process.IsRunning: false })
+        {
+            pod.Phase = await pod.Process.Ended == 0 ? "Succeeded" : "Failed";
+            await TellAsync(pod, path);
+        }
+    }
+
+    private void Record(KubePod pod, string line)
+    {
+        lock (_gate)
+        {
+            _log.Add($"{pod.Name} {line}");
+        }
+    }
+
     /// <summary>Whether a pod's ordinal is beyond the replicas of its StatefulSet.</summary>
-    private async Task<bool> IsScaledAwayAsync(Pod pod)
+    private async Task<bool> IsScaledAwayAsync(KubePod pod)
     {
         var dash = pod.Name.LastIndexOf('-');
         if (dash < 0 || !int.TryParse(pod.Name.AsSpan(dash + 1), CultureInfo.InvariantCulture, out var ordinal))
@@ -228,13 +268,13 @@ public sealed partial class KubeNodes : IAsyncDisposable
         return status == 200 && ordinal >= (int)set["spec"]!["replicas"]!;
     }
 
-    private void ReportRestart(Pod pod, string cause)
+    private void ReportRestart(KubePod pod, string cause)
     {
         var output = Log.Split('\n').Where(line => line.StartsWith($"{pod.Name} ", StringComparison.Ordinal));
         _restarts.Enqueue($"{string.Join('\n', output.TakeLast(15))}\n{pod.Name} {cause}");
     }
 
-    private async Task ProbeAsync(Pod pod, string path)
+    private async Task ProbeAsync(KubePod pod, string path)
     {
         var container = pod.Container;
         pod.HasStarted = pod.HasStarted || await IsWellAsync(pod, container["startupProbe"]);
@@ -257,7 +297,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
         }
     }
 
-    private async Task<bool> IsWellAsync(Pod pod, JsonNode? probe)
+    private async Task<bool> IsWellAsync(KubePod pod, JsonNode? probe)
     {
         var (page, name) = ((string)probe!["httpGet"]!["path"]!, (string)probe["httpGet"]!["port"]!);
         var port = (int)pod.Container["ports"]!.AsArray().Single(port => (string)port!["name"]! == name)!["containerPort"]!;
@@ -272,7 +312,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
         }
     }
 
-    private async Task StopAsync(Pod? pod, JsonNode spec, string path, string id)
+    private async Task StopAsync(KubePod? pod, JsonNode spec, string path, string id)
     {
         if (pod?.Process is { IsRunning: true } process)
         {
@@ -300,11 +340,11 @@ public sealed partial class KubeNodes : IAsyncDisposable
         await _kube.SendAsync(HttpMethod.Delete, path, JsonNode.Parse($$"""{ "gracePeriodSeconds": 0, "preconditions": { "uid": "{{id}}" } }"""));
     }
 
-    private Task<(int Status, JsonNode Answer)> TellAsync(Pod pod, string path)
+    private Task<(int Status, JsonNode Answer)> TellAsync(KubePod pod, string path)
     {
         string Condition(string type, bool isTrue) => $$"""{ "type": "{{type}}", "status": "{{isTrue}}" }""";
         return _kube.SendAsync(HttpMethod.Patch, $"{path}/status", JsonNode.Parse($$"""
-            { "status": { "phase": "Running", "podIP": "{{pod.Address}}", "podIPs": [{ "ip": "{{pod.Address}}" }],
+            { "status": { "phase": "{{pod.Phase}}", "podIP": "{{pod.Address}}", "podIPs": [{ "ip": "{{pod.Address}}" }],
               "conditions": [{{Condition("PodScheduled", true)}}, {{Condition("Initialized", true)}},
                 {{Condition("ContainersReady", pod.IsReady)}}, {{Condition("Ready", pod.IsReady)}}] } }
             """), MergePatch);
@@ -313,20 +353,22 @@ public sealed partial class KubeNodes : IAsyncDisposable
     /// <summary>Publishes the pods' DNS names. A pod that is not ready is published only if its service allows that.</summary>
     private async Task PublishNamesAsync()
     {
-        List<Pod> pods;
+        List<KubePod> pods;
         lock (_gate)
         {
             pods = [.. _pods.Values];
         }
 
         var lines = new List<string> { "127.0.0.1 localhost" };
-        foreach (var pod in pods)
+        var (_, services) = await _kube.SendAsync(HttpMethod.Get, "/api/v1/services");
+        foreach (var service in services["items"]!.AsArray())
         {
-            var service = (string?)pod.Spec["subdomain"];
-            var (_, found) = await _kube.SendAsync(HttpMethod.Get, $"/api/v1/namespaces/{pod.Space}/services/{service}");
-            if (pod.IsReady || (bool?)found["spec"]?["publishNotReadyAddresses"] == true)
+            var name = (string)service!["metadata"]!["name"]!;
+            var publishesAll = (bool?)service["spec"]!["publishNotReadyAddresses"] == true;
+            foreach (var pod in pods.Where(pod => pod.BelongsTo(service) && (pod.IsReady || publishesAll)))
             {
-                lines.Add($"{pod.Address} {pod.Name}.{service}.{pod.Space}.svc");
+                var names = (string?)pod.Spec["subdomain"] == name ? $"{pod.Name}.{name}.{pod.Space}.svc" : $"{name} {name}.{pod.Space}.svc";
+                lines.Add($"{pod.Address} {names}");
             }
         }
 
@@ -336,9 +378,10 @@ public sealed partial class KubeNodes : IAsyncDisposable
         await RandomAccess.WriteAsync(hosts, Encoding.ASCII.GetBytes(text), fileOffset: 0);
     }
 
-    private async Task StartAsync(Pod pod)
+    private async Task StartAsync(KubePod pod)
     {
-        var variables = await VariablesAsync(pod);
+        var inputs = new KubePodInputs(_kube, pod, Path.Combine(_folder, "volumes"));
+        var variables = await inputs.VariablesAsync();
         string Expand(string text) =>
             Variable.Replace(text, found => variables.GetValueOrDefault(found.Groups[1].Value, found.Value))
                 .Replace("0.0.0.0", pod.Address, StringComparison.Ordinal);
@@ -368,7 +411,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
         foreach (var mount in pod.Container["volumeMounts"]!.AsArray())
         {
             var volume = pod.Spec["volumes"]!.AsArray().Single(volume => (string)volume!["name"]! == (string)mount!["name"]!)!;
-            place.AddRange([(bool?)mount!["readOnly"] == true ? "--ro-bind" : "--bind", await FolderOfAsync(pod, volume), (string)mount["mountPath"]!]);
+            place.AddRange([(bool?)mount!["readOnly"] == true ? "--ro-bind" : "--bind", await inputs.FolderOfAsync(volume), (string)mount["mountPath"]!]);
         }
 
         place.AddRange(["--remount-ro", "/"]);
@@ -377,14 +420,8 @@ public sealed partial class KubeNodes : IAsyncDisposable
         WriteScript(
             $"exec-{pod.Name}",
             $"exec bwrap {string.Join(' ', place.Select(part => Quote(part.Replace("localhost", local, StringComparison.Ordinal))))} \\\n  "
-                + $"--setenv ETCDCTL_ENDPOINTS {variables["SCHEME"]}://{local}:2379 --setenv ETCDCTL_API 3 \"$@\"");
-        pod.Process = await LaunchAsync([.. place, .. _programs.GetValueOrDefault(command[0]) ?? [command[0]], .. command[1..]], line =>
-        {
-            lock (_gate)
-            {
-                _log.Add($"{pod.Name} {line}");
-            }
-        });
+                + $"--setenv ETCDCTL_ENDPOINTS {variables.GetValueOrDefault("SCHEME")}://{local}:2379 --setenv ETCDCTL_API 3 \"$@\"");
+        pod.Process = await LaunchAsync([.. place, .. _programs.GetValueOrDefault(command[0]) ?? [command[0]], .. command[1..]], line => Record(pod, line));
         (pod.HasStarted, pod.Failures) = (false, 0);
     }
 
@@ -406,78 +443,6 @@ public sealed partial class KubeNodes : IAsyncDisposable
         return started.Task;
     }
 
-    private async Task<Dictionary<string, string>> VariablesAsync(Pod pod)
-    {
-        var variables = new Dictionary<string, string>();
-        foreach (var source in pod.Container["envFrom"]?.AsArray() ?? [])
-        {
-            var (status, map) = await _kube.SendAsync(HttpMethod.Get, $"/api/v1/namespaces/{pod.Space}/configmaps/{source!["configMapRef"]!["name"]}");
-            if (status == 200)
-            {
-                foreach (var (name, value) in map["data"]!.AsObject())
-                {
-                    variables[name] = (string)value!;
-                }
-            }
-            else if ((bool?)source["configMapRef"]!["optional"] != true)
-            {
-                throw new InvalidOperationException($"{pod.Name} needs a config map that is missing: {source}");
-            }
-        }
-
-        foreach (var variable in pod.Container["env"]?.AsArray() ?? [])
-        {
-            variables[(string)variable!["name"]!] = (string?)variable["value"] ?? (string)variable["valueFrom"]!["fieldRef"]!["fieldPath"]! switch
-            {
-                "metadata.name" => pod.Name,
-                "metadata.namespace" => pod.Space,
-                var other => throw new NotSupportedException($"the field {other}"),
-            };
-        }
-
-        return variables;
-    }
-
-    private async Task<string> FolderOfAsync(Pod pod, JsonNode volume)
-    {
-        // Pods share no secret's folder, because one pod would read the files while they are written again for the next.
-        var id = $"{pod.Address}-{volume["name"]}";
-        if (volume["persistentVolumeClaim"] is { } claim)
-        {
-            id = (string)(await _kube.SendAsync(
-                HttpMethod.Get, $"/api/v1/namespaces/{pod.Space}/persistentvolumeclaims/{claim["claimName"]}")).Answer["metadata"]!["uid"]!;
-        }
-
-        var folder = Path.Combine(_folder, "volumes", pod.Space, id);
-        Directory.CreateDirectory(folder);
-        if (volume["projected"] is not null)
-        {
-            await WriteServiceAccountAsync(pod, folder);
-        }
-
-        if (volume["secret"] is { } secret
-            && await _kube.SendAsync(HttpMethod.Get, $"/api/v1/namespaces/{pod.Space}/secrets/{secret["secretName"]}") is (200, var found))
-        {
-            foreach (var (name, value) in found["data"]!.AsObject())
-            {
-                await File.WriteAllBytesAsync(Path.Combine(folder, name), Convert.FromBase64String((string)value!));
-            }
-        }
-
-        return folder;
-    }
-
-    /// <summary>Writes the files that a pod needs to call the API server: the service account's token, the CA and the namespace.</summary>
-    private async Task WriteServiceAccountAsync(Pod pod, string folder)
-    {
-        var (_, issued) = await _kube.SendAsync(
-            HttpMethod.Post, $"/api/v1/namespaces/{pod.Space}/serviceaccounts/{pod.Spec["serviceAccountName"]}/token",
-            JsonNode.Parse("""{ "apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": { "expirationSeconds": 3600 } }"""));
-        await File.WriteAllTextAsync(Path.Combine(folder, "token"), (string)issued["status"]!["token"]!);
-        await File.WriteAllTextAsync(Path.Combine(folder, "ca.crt"), _kube.Authority);
-        await File.WriteAllTextAsync(Path.Combine(folder, "namespace"), pod.Space);
-    }
-
     private void WriteScript(string name, string text)
     {
         var path = Path.Combine(_folder, name);
@@ -495,29 +460,4 @@ public sealed partial class KubeNodes : IAsyncDisposable
 
     [GeneratedRegex(@"\$\((\w+)\)")]
     private static partial Regex Variable { get; }
-
-    private sealed class Pod(string space, string name, string address, JsonNode spec)
-    {
-        public string Space => space;
-
-        public string Name => name;
-
-        public string Address => address;
-
-        public JsonNode Spec => spec;
-
-        public JsonNode Container => spec["containers"]![0]!;
-
-        public BackgroundProcess? Process { get; set; }
-
-        public bool HasStarted { get; set; }
-
-        public bool IsReady { get; set; }
-
-        public bool IsStopping { get; set; }
-
-        public DateTime KillAt { get; set; }
-
-        public int Failures { get; set; }
-    }
 }

@@ -1,0 +1,154 @@
+using Kv.Testing;
+using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
+using Xunit;
+using static Kv.Interop.KubeCluster;
+
+namespace Kv.Interop.Helm;
+
+/// <summary>The packaged chart and its commands in docs/operating/kubernetes.md, in a namespace with the restricted Pod Security Standard.</summary>
+[Heavy]
+[SystemTier(Suite.Kubernetes)]
+public sealed class ChartTests(ITestOutputHelper output) : IDisposable
+{
+    private const string Page = "operating/kubernetes.md";
+    private const string Rollout = "\nkubectl rollout status statefulset/kvactors";
+    private static readonly string _version = typeof(KvServer).Assembly.GetName().Version!.ToString(3);
+    private static readonly string _install = $"helm install kvactors kvactors-{_version}.tgz";
+    private static readonly string _upgrade = $"helm upgrade kvactors kvactors-{_version}.tgz --reuse-values";
+    private readonly string _folder = Directory.CreateTempSubdirectory("kv-helm-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
+    public Task The_data_survives_an_upgrade_scaling_a_lost_volume_and_a_reinstall() => WithChartAsync(async (nodes, run) =>
+    {
+        Assert.Contains("Phase:          Succeeded", await run(Manual.Commands(Page, "With Helm")[0]), StringComparison.Ordinal);
+        await run("kubectl exec kvactors-0 -- etcdctl put greeting hello");
+        await using (var clients = await JudgedClients.StartAsync(nodes))
+        {
+            var before = nodes.Ready("default");
+            await run($"{_upgrade} --set image.tag=next --wait" + Rollout);
+            var upgraded = nodes.Ready("default");
+            Assert.Empty(before.Values.Intersect(upgraded.Values));
+
+            await run($"{_upgrade} --set replicaCount=5" + Rollout + Until(5));
+            await run($"{_upgrade} --set replicaCount=3\nkubectl wait --for=delete --timeout=120s pod/kvactors-3 pod/kvactors-4" + Until(3));
+            Assert.Equal(upgraded, nodes.Ready("default"));        // scaling has restarted no other member
+
+            await run(ReplaceVolume() + Until(3) + Rollout);
+            await run("helm uninstall kvactors\nkubectl wait --for=delete --timeout=120s pod/kvactors-0 pod/kvactors-1 pod/kvactors-2");
+            await run($"{_install} --wait" + Until(3) + "\nhelm test kvactors");
+            output.WriteLine($"{await clients.JudgeAsync()} requests answered");
+        }
+
+        Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
+    });
+
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
+    public Task An_upgrade_that_would_lose_the_data_or_the_quorum_is_refused() => WithChartAsync(async (_, run) =>
+    {
+        await run($"{_install} --set auth.existingSecret=missing");        // so no pod starts
+        (string Values, string Reason)[] changes =
+        [
+            ("fullnameOverride=other", "starts an empty cluster on new volumes"),
+            ("tls.enabled=true,tls.existingSecret=mine", "tls.enabled cannot change"),
+            ("persistence.size=20Gi", "cannot change the volumes"),
+            ("replicaCount=1", "while kvactors-0 is not ready"),
+        ];
+
+        foreach (var (values, reason) in changes)
+        {
+            Assert.Contains(reason, await run($"! {_upgrade} --set {values} 2>&1"), StringComparison.Ordinal);
+        }
+    });
+
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
+    public Task Members_serve_all_protocols_with_tls_and_a_password() => WithChartAsync(async (nodes, run) =>
+    {
+        Prerequisites.Require("openssl", "curl");
+        var certificates = Manual.Commands(Page, "TLS and users")[0].Split("\nkubectl apply")[0];
+        await run($"""
+            {certificates}
+            kubectl create secret generic root --from-literal=password='p$a ss'
+            {_install} --wait --set tls.enabled=true,tls.existingSecret=kvactors-tls,tls.clientAuth=false,auth.existingSecret=root
+            {_upgrade} --set consul.enabled=true,zookeeper.enabled=true,networkPolicy.enabled=true --set 'hocon=kv.limits.max-txn-ops = 1' --wait{Rollout}
+            helm test kvactors
+            """);
+
+        const string Etcdctl = "kubectl exec kvactors-0 -- etcdctl";
+        Assert.Equal("OK\n", await run($"{Etcdctl} --user 'root:p$a ss' put greeting hello"));
+        Assert.Contains("Error: etcdserver: ", await run($"! {Etcdctl} get greeting 2>&1"), StringComparison.Ordinal);
+        var tooLong = await run($"! printf '\\nput a 1\\nput b 2\\n\\n\\n' | {Etcdctl} --user 'root:p$a ss' txn 2>&1");
+        Assert.Contains("too many operations", tooLong, StringComparison.Ordinal);
+
+        var address = nodes.Ready("default")["kvactors-0"];
+        var leader = await run($"curl -sSf --cacert ca.crt --resolve kvactors-client:8500:{address} https://kvactors-client:8500/v1/status/leader");
+        Assert.Contains("kvactors-", leader, StringComparison.Ordinal);
+        Assert.Equal("imok", await run($"printf ruok | openssl s_client -quiet -CAfile ca.crt -connect {address}:2181 || true"));
+        var ports = await run("kubectl get service kvactors-client -o jsonpath='{range .spec.ports[*]}{.port}/{.protocol} {end}'");
+        Assert.Equal("2379/TCP 8500/TCP 8600/TCP 8600/UDP 2181/TCP ", ports);
+    });
+
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
+    public Task Members_that_lose_all_volumes_return_from_the_encrypted_backup() => WithChartAsync(async (nodes, run) =>
+    {
+        Prerequisites.Require(S3Server.Program, "openssl", "curl");
+        await using var s3 = await S3Server.StartAsync();
+        var credentials = string.Join(' ', s3.Variables.Select(static variable => $"--from-literal={variable.Key}={variable.Value}"));
+        const string Target = $"s3://{S3Server.Bucket}/shop";
+        const string Values = $"--wait --set backup.to={Target},backup.existingSecret=bucket,backup.keySecret=backup-keys";
+
+        await run($"""
+            kubectl create secret generic bucket {credentials}
+            kubectl create secret generic backup-keys --from-literal=keys="$(openssl rand -base64 32)"
+            {_install} --wait
+            kubectl exec kvactors-0 -- etcdctl put greeting hello
+            {_upgrade} {Values}{Rollout}
+            """);
+        var metrics = string.Join(' ', nodes.Ready("default").Values.Select(static address => $"http://{address}:2381/metrics"));
+        await run($"""
+            until curl -s {metrics} | grep '^kvactors_continuous_backup_verified_revision 2$'; do sleep 0.2; done
+            helm uninstall kvactors
+            kubectl delete pvc --selector app.kubernetes.io/name=kvactors
+            {_install} {Values},flags.restore-from={Target}
+            """);
+
+        Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
+    });
+
+    /// <summary>The source is a real etcd with the Secret of Bitnami's chart. Without a kubelet, the pod's address replaces the forwarded port.</summary>
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
+    public Task The_steps_from_Bitnami_s_chart_keep_the_keys_and_the_password() => WithChartAsync(async (_, run) =>
+    {
+        Prerequisites.Require("etcd", "curl");
+        await using var etcd = await EtcdServer.StartAsync();
+        await run($"""
+            kubectl create secret generic old-etcd --from-literal=etcd-root-password=s3cret
+            export ETCDCTL_ENDPOINTS={etcd.Endpoint}
+            etcdctl put greeting hello && etcdctl user add root:s3cret && etcdctl user grant-role root root && etcdctl auth enable
+            """);
+        var steps = Manual.Commands(Page, "From Bitnami's chart");
+
+        await run(steps[0].Replace("old-etcd:2379", etcd.Endpoint, StringComparison.Ordinal));
+        var address = await run("kubectl wait --for=create pod/kvactors-0 > /dev/null\n"
+            + "kubectl wait --for=jsonpath={.status.podIP} pod/kvactors-0 -o jsonpath={.status.podIP}");
+        var switchover = steps[1].Replace("kubectl port-forward", ": port-forward", StringComparison.Ordinal);
+        await run(switchover.Replace("127.0.0.1:12379", $"{address}:2379", StringComparison.Ordinal));
+        await run(steps[2]);
+
+        Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl --user root:s3cret get greeting"));
+        Assert.Contains("user name is empty", await run("! kubectl exec kvactors-1 -- etcdctl get greeting 2>&1"), StringComparison.Ordinal);
+        Assert.DoesNotContain("--take-over", await run("kubectl get pods -o json"), StringComparison.Ordinal);
+    });
+
+    private Task WithChartAsync(Func<KubeNodes, Func<string, Task<string>>, Task> test) => KubeCluster.RunAsync(_folder, async (nodes, run) =>
+    {
+        await run($"""
+            {KvServer.Repository()}/build/packaging/chart {_version} .
+            kubectl label namespace default pod-security.kubernetes.io/enforce=restricted
+            """);
+        await test(nodes, run);
+        Assert.True(nodes.Restarts == 0, string.Join('\n', nodes.RestartReports));
+    });
+}
