@@ -2,7 +2,7 @@
 # Apply it BEFORE kvactors.yaml: members keep the URLs with which their cluster began.
 #
 # One certificate serves all members. It needs the common name kvactors and these names, with your namespace for NAMESPACE:
-#   *.kvactors.NAMESPACE.svc, kvactors-client, kvactors-client.NAMESPACE.svc, localhost
+#   *.kvactors.NAMESPACE.svc, kvactors-client, kvactors-client.NAMESPACE, kvactors-client.NAMESPACE.svc, localhost
 # Generated from the Helm chart by build/helm/manifests.
 ---
 apiVersion: v1

@@ -174,7 +174,8 @@ spec:
         - name: tls
           secret: { secretName: "kvactors-tls", optional: true, defaultMode: 0440 }
   volumeClaimTemplates:
-    - metadata: { name: data }
+    - metadata:
+        name: data
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }  # at least three times the store's quota, plus 1 GiB

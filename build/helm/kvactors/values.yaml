@@ -51,9 +51,10 @@ tls:
   enabled: false
   existingSecret: ""         # with tls.crt, tls.key and ca.crt
   issuerRef: {}              # cert-manager's issuer, such as { name: my-ca, kind: ClusterIssuer }
-  clientAuth: true           # clients need a certificate, whose common name is their user
+  clientAuth: true           # clients need a certificate, whose common name is their user; without it, users need passwords
 
-# A Secret with the password of the user root. It enables authentication, and does not change a password that is already set.
+# A Secret with the password of the user root. It enables authentication.
+# To change the password, run etcdctl user passwd root, and then update the Secret.
 auth:
   existingSecret: ""
   existingSecretKey: password
@@ -81,7 +82,7 @@ networkPolicy:
   clients:
     - podSelector: {}        # every pod of the namespace
 
-# Further flags of docs/reference/flags.md, without the dashes. null removes one.
+# Further flags of docs/reference/flags.md, without the dashes. An empty value removes one.
 flags:
   auto-compaction-retention: 24h
 

@@ -34,6 +34,12 @@ public sealed class ChartRenderingTests : IDisposable
     [InlineData("extraEnv: [{ name: ETCD_INITIAL_CLUSTER_STATE, value: existing }]", "the members find each other")]
     [InlineData("hocon: 'kv.force-new-cluster = on'", "a cluster of its own")]
     [InlineData("extraVolumeMounts: [{ name: scratch, mountPath: /data/member }]", "would hide the member's data")]
+    [InlineData("flags: { quota-backend-bytes: -1 }", "must be a number of bytes")]
+    [InlineData("hocon: 'kv.store.quota-bytes = 8GiB'", "use flags.quota-backend-bytes")]
+    [InlineData("extraEnv: [{ name: ETCD_QUOTA_BACKEND_BYTES, value: '8589934592' }]", "use flags.quota-backend-bytes")]
+    [InlineData("flags: { backup-dir: /data }", "is lost with its data")]
+    [InlineData("fullnameOverride: 1st", "cannot be the name of a Service")]
+    [InlineData("tls: null", "missing property 'tls'")]
     [InlineData("replicas: 5", "replicas")]
     [InlineData("auth: { rootPassword: secret }", "rootPassword")]
     public async Task A_dangerous_or_unknown_value_is_refused_with_its_reason(string values, string reason)
@@ -48,6 +54,8 @@ public sealed class ChartRenderingTests : IDisposable
     [InlineData("{ persistence: { size: 30G }, flags: { quota-backend-bytes: 8589934592 } }", "\"--quota-backend-bytes=8589934592\"")]
     [InlineData("flags: { log-outputs: \"a: b\\n# c\" }", "\"--log-outputs=a: b\\n# c\"")]
     [InlineData("tls: { enabled: true, issuerRef: { name: mine } }", "\"*.orders-kvactors.shop.svc\"")]
+    [InlineData("{ flags: null, podAnnotations: null, podLabels: null, hocon: null, tls: { issuerRef: null } }", "kind: StatefulSet")]
+    [InlineData("flags: { force-new-cluster: null, unsafe-no-fsync: '', pre-vote: false }", "\"--pre-vote=false\"")]
     [InlineData("metrics: { podMonitor: true }", "kind: PodMonitor")]
     [InlineData("metrics: { prometheusRule: true }", "- alert: ")]
     public async Task A_value_reaches_its_object(string values, string expected)

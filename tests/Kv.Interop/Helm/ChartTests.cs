@@ -49,11 +49,13 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
     public Task An_upgrade_that_would_lose_the_data_or_the_quorum_is_refused() => WithChartAsync(async (_, run) =>
     {
         await run($"{_install} --set auth.existingSecret=missing");        // so no pod starts
+        await run("for i in 0 1 2; do kubectl wait --for=create pvc/data-kvactors-$i; done");
         (string Values, string Reason)[] changes =
         [
             ("fullnameOverride=other", "starts an empty cluster on new volumes"),
-            ("tls.enabled=true,tls.existingSecret=mine", "tls.enabled cannot change"),
+            ("tls.enabled=true,tls.existingSecret=mine", "tls.enabled must be false"),
             ("persistence.size=20Gi", "cannot change the volumes"),
+            ("persistence.storageClass=fast", "cannot change the storage class"),
             ("replicaCount=1", "while kvactors-0 is not ready"),
         ];
 
@@ -61,6 +63,29 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
         {
             Assert.Contains(reason, await run($"! {_upgrade} --set {values} 2>&1"), StringComparison.Ordinal);
         }
+
+        await run("kubectl scale statefulset/kvactors --replicas=0");
+        Assert.Contains("volumes of 3 stopped members", await run($"! {_upgrade} --set replicaCount=1 2>&1"), StringComparison.Ordinal);
+        await run("helm uninstall kvactors --wait");
+        Assert.Contains("volumes of 3 stopped members", await run($"! {_install} --set replicaCount=1 2>&1"), StringComparison.Ordinal);
+        var withTls = await run($"! {_install} --set tls.enabled=true,tls.existingSecret=mine 2>&1");
+        Assert.Contains("tls.enabled must be false", withTls, StringComparison.Ordinal);
+    });
+
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
+    public Task The_chart_continues_with_the_volumes_of_the_manifest() => WithChartAsync(async (_, run) =>
+    {
+        Prerequisites.Require("openssl");
+        await run($"""
+            {Manual.Commands(Page, "TLS and users")[0]}
+            kubectl exec kvactors-0 -- etcdctl put greeting hello
+            kubectl annotate pvc --selector app.kubernetes.io/name=kvactors kvactors/tls=true
+            kubectl delete -f kvactors-tls.yaml -f kvactors.yaml --cascade=foreground
+            """);
+
+        Assert.Contains("tls.enabled must be true", await run($"! {_install} 2>&1"), StringComparison.Ordinal);
+        await run($"{_install} --wait --set tls.enabled=true,tls.existingSecret=kvactors-tls");
+        Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
     });
 
     [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
@@ -138,6 +163,7 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
         await run(steps[2]);
 
         Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl --user root:s3cret get greeting"));
+        Assert.Equal("OK\n", await run("kubectl exec kvactors-1 -- etcdctl --user root:s3cret put greeting again"));
         Assert.Contains("user name is empty", await run("! kubectl exec kvactors-1 -- etcdctl get greeting 2>&1"), StringComparison.Ordinal);
         Assert.DoesNotContain("--take-over", await run("kubectl get pods -o json"), StringComparison.Ordinal);
     });

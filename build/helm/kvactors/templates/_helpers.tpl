@@ -1,6 +1,6 @@
 {{/* The name of the StatefulSet, whose pods need 11 more characters in a label. */}}
 {{- define "kvactors.fullname" -}}
-{{- $name := .Values.nameOverride | default .Chart.Name -}}
+{{- $name := .Values.nameOverride | default .Chart.Name | lower -}}
 {{- $full := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) -}}
 {{- .Values.fullnameOverride | default $full | trunc 52 | trimSuffix "-" -}}
 {{- end -}}
@@ -58,6 +58,17 @@ securityContext:
 {{/* Helm reads the numbers of a values file as floats, and would print a large one with an exponent. */}}
 {{- define "kvactors.text" -}}
 {{- if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else }}{{ . }}{{ end -}}
+{{- end -}}
+
+{{/* The flags as a JSON object of texts. An empty value removes a flag, because helm upgrade --reuse-values ignores null. */}}
+{{- define "kvactors.flags" -}}
+{{- $flags := dict -}}
+{{- range $flag, $value := .Values.flags -}}
+  {{- if not (or (kindIs "invalid" $value) (eq (toString $value) "")) -}}
+    {{- $_ := set $flags $flag (include "kvactors.text" $value) -}}
+  {{- end -}}
+{{- end -}}
+{{- toJson $flags -}}
 {{- end -}}
 
 {{/* The bytes of a quantity such as 10Gi. */}}

@@ -9,7 +9,7 @@ spec:
     - from:
         - podSelector: { matchLabels: { {{ include "kvactors.selector" . }} } }
     - from:
-        - podSelector: { matchLabels: { app.kubernetes.io/name: "{{ include "kvactors.fullname" . }}-test" } }
+        - podSelector: { matchLabels: { app.kubernetes.io/name: "{{ include "kvactors.fullname" . }}.test" } }
         {{- with .Values.networkPolicy.clients }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -6,8 +6,9 @@
 {{- range until 3 -}}
 {{- $initial = append $initial (printf "%s-%d=$(SCHEME)://%s-%d.%s:2380" $name . $name . $domain) -}}
 {{- end -}}
-{{- $takesOver := get .Values.flags "take-over-from" -}}
-{{- $annotations := deepCopy .Values.podAnnotations -}}
+{{- $flags := include "kvactors.flags" . | fromJson -}}
+{{- $takesOver := get $flags "take-over-from" -}}
+{{- $annotations := .Values.podAnnotations | default dict | deepCopy -}}
 {{- if or .Values.tls.enabled .Values.hocon -}}
 {{- $_ := set $annotations "checksum/config" (list .Values.tls.clientAuth .Values.hocon | toJson | sha256sum) -}}
 {{- end -}}
@@ -89,10 +90,8 @@ spec:
             - --take-over-user=root
             - --take-over-password-file=/auth/password
             {{- end }}
-            {{- range $flag, $value := .Values.flags }}
-            {{- if not (kindIs "invalid" $value) }}
-            - {{ printf "--%s=%s" $flag (include "kvactors.text" $value) | quote }}
-            {{- end }}
+            {{- range $flag, $value := $flags }}
+            - {{ printf "--%s=%s" $flag $value | quote }}
             {{- end }}
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -165,7 +164,11 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
-    - metadata: { name: data }
+    - metadata:
+        name: data
+        {{- if .Values.tls.enabled }}
+        annotations: { kvactors/tls: "true" }
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.persistence.storageClass }}

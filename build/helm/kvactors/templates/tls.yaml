@@ -22,7 +22,7 @@ data:
   ETCDCTL_CACERT: /tls/ca.crt
   ETCDCTL_CERT: /tls/tls.crt
   ETCDCTL_KEY: /tls/tls.key
-{{- if .Values.tls.issuerRef.name }}
+{{- if (.Values.tls.issuerRef).name }}
 {{- $namespace := .Release.Namespace }}
 ---
 apiVersion: cert-manager.io/v1

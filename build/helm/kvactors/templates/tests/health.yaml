@@ -10,7 +10,7 @@ kind: Pod
 metadata:
   name: "{{ $name }}-test"
   namespace: {{ .Release.Namespace | quote }}
-  labels: { app.kubernetes.io/name: "{{ $name }}-test" }
+  labels: { app.kubernetes.io/name: "{{ $name }}.test" }
   annotations: { helm.sh/hook: test, helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" }
 spec:
   restartPolicy: Never
