@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Kv.Interop.Sites;
 using Kv.Interop.Tenants;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -68,6 +69,15 @@ public sealed class UiPageTests : IDisposable
         var port = FreePorts.Next();
         await using var server = await KvServer.StartAsync("--enable-zookeeper", $"--listen-zookeeper-urls=http://127.0.0.1:{port}");
         (await Command.RunAsync("node", [Script("zookeeper.js"), server.Url, $"{port}"], limit: _patience)).Succeeded();
+    }
+
+    [InteropFact("chromium", "etcdctl")]
+    public async Task The_web_ui_shows_the_lag_of_a_replica()
+    {
+        await using var cluster = new SiteCluster("1112");
+        await cluster.StartVotersAsync(static _ => []);
+        await cluster.AddAsync('a', 'd', "--replica");
+        (await Command.RunAsync("node", [Script("replica.js"), cluster['a'].Url], limit: _patience)).Succeeded();
     }
 
     [InteropFact("chromium", "etcdctl")]
