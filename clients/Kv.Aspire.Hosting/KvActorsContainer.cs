@@ -5,7 +5,7 @@ using Aspire.Hosting.ApplicationModel;
 namespace Kv.Aspire.Hosting;
 
 /// <summary>The container that takes the place of a server's process in a published application.</summary>
-/// <remarks>It shares the server's name and annotations, so references to the server, and whatever the application adds to it, apply to the container.</remarks>
+/// <remarks>It shares the server's name and annotations, so references to the server and its settings apply to the container.</remarks>
 internal sealed class KvActorsContainer(KvActorsResource server) : ContainerResource(server.Name), IResourceWithConnectionString
 {
     // These are set by build/packaging/image and image.conf.
