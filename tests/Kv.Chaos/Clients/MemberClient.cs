@@ -14,13 +14,13 @@ internal sealed class MemberClient : IDisposable
     private readonly GrpcChannel _channel;
     private readonly string _client;
 
-    /// <summary>Connects when first used.</summary>
-    public MemberClient(string client, KvServer member)
+    /// <summary>Connects when first used. By default it gives up after a second, so that a client under faults tries another member.</summary>
+    public MemberClient(string client, KvServer member, TimeSpan? connectTimeout = null)
     {
         (_client, Member) = (client, member);
         _channel = GrpcChannel.ForAddress(member.Url, new GrpcChannelOptions
         {
-            HttpHandler = new SocketsHttpHandler { EnableMultipleHttp2Connections = true, ConnectTimeout = TimeSpan.FromSeconds(1) },
+            HttpHandler = new SocketsHttpHandler { EnableMultipleHttp2Connections = true, ConnectTimeout = connectTimeout ?? TimeSpan.FromSeconds(1) },
             DisposeHttpClient = true,
             MaxReceiveMessageSize = 64 * 1024 * 1024,
         });

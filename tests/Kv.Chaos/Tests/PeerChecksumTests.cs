@@ -59,7 +59,7 @@ public sealed partial class PeerChecksumTests
         await PutAsync(follower, "next");
 
         Assert.True(failure is null or RpcException { StatusCode: StatusCode.Unavailable }, $"{failure}");
-        using var client = new MemberClient("test", leader);
+        using var client = ClientOf(leader);
         var stored = await client.Kv.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("damaged") }, Patiently());
         if (stored.Count > 0)
         {
@@ -134,11 +134,13 @@ public sealed partial class PeerChecksumTests
         return string.Concat(Enumerable.Repeat(pattern, bytes / pattern.Length));
     }
 
+    private static MemberClient ClientOf(KvServer member) => new("test", member, PatientTestKit.Patience);
+
     private static CallOptions Patiently() => new(deadline: DateTime.UtcNow + PatientTestKit.Patience);
 
     private static async Task<string> IdOfAsync(KvServer member)
     {
-        using var client = new MemberClient("test", member);
+        using var client = ClientOf(member);
         var status = await client.Maintenance.StatusAsync(new StatusRequest(), Patiently());
         return status.Header.MemberId.ToString("x", CultureInfo.InvariantCulture);
     }
@@ -171,7 +173,7 @@ public sealed partial class PeerChecksumTests
     private async Task PutAsync(KvServer member, string key, int valueBytes = UsualValueBytes)
     {
         var value = ValueOf(key, valueBytes);
-        using var client = new MemberClient("test", member);
+        using var client = ClientOf(member);
         await client.Kv.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) }, Patiently());
         _written.Add(key, value);
     }
@@ -182,7 +184,7 @@ public sealed partial class PeerChecksumTests
         var all = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0), Serializable = true };
         foreach (var member in cluster)
         {
-            using var client = new MemberClient("test", member);
+            using var client = ClientOf(member);
             var range = await Eventually.ReturnsAsync(
                 () => client.Kv.RangeAsync(all, Patiently()).ResponseAsync, range => range.Header.Revision > _written.Count);
             Assert.Equal(_written.Keys, range.Kvs.Select(static kv => kv.Key.ToStringUtf8()));
