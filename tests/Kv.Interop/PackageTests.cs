@@ -20,8 +20,8 @@ public sealed class PackageTests : IDisposable
     public async Task The_server_installs_as_a_tool_and_the_client_into_a_project()
     {
         var repository = KvServer.Repository();
-        var (tool, client, clone) = Manual.Commands("operating/install.md", ".NET") is [var first, var second, var third]
-            ? (first, second.Split('\n'), third)
+        var (tool, client, clone) = Manual.Commands("operating/install.md", ".NET") is [var first, var second, _, var fourth]
+            ? (first, second.Split('\n'), fourth)
             : throw new InvalidOperationException("the section has other commands");
         var (port, peer) = (FreePorts.Next(), FreePorts.Next());
         var dotnet = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../.."));
