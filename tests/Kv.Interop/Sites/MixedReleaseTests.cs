@@ -19,6 +19,8 @@ public sealed class MixedReleaseTests
         }
 
         await cluster.StartVotersAsync(static _ => []);
+        await cluster['c'].TerminateAsync();
+        await cluster.RepeatAsync('a', "etcdctl put leader elected");      // without a leader, c could win the election
         await UpdateAsync('c', "--leader-priority=1");
         await cluster['c'].LogHasAsync("--leader-priority has no effect yet: the leader runs release 0.4.0 or older");
         await cluster.RepeatAsync('a', $"etcdctl member add d --learner --peer-urls={cluster['d'].AdvertisedPeerUrl}");
