@@ -20,6 +20,9 @@ public sealed class ReadmeFaultTests
 {
     private const int LargestValue = (3 << 19) - 100;
 
+    /// <summary>The starts of log lines, and of the lines with their exceptions.</summary>
+    private static readonly string[] _logPrefixes = ["[", "warn:", "Cause: ", " "];
+
     private static string ExamplesFolder
     {
         get
@@ -37,7 +40,7 @@ public sealed class ReadmeFaultTests
     {
         var run = await Command.RunAsync("dotnet", [Path.Combine(ExamplesFolder, "Kv.Readme.Examples.dll"), name], limit: TimeSpan.FromMinutes(3));
 
-        var own = run.Succeeded().Split('\n').Where(static line => line is not ([' ', ..] or ['[', ..] or ['w', 'a', 'r', 'n', ':', ..]));
+        var own = run.Succeeded().Split('\n').Where(static line => !_logPrefixes.Any(prefix => line.StartsWith(prefix, StringComparison.Ordinal)));
         Assert.Matches(output, string.Join('\n', own));
     }
 
