@@ -77,7 +77,9 @@ internal sealed class LeaderPriorityFeature(RunningCore node) : NodeFeature
     /// <returns>The leader's reason to keep leadership; empty for none.</returns>
     private string Consider(LeaderCandidacy candidacy)
     {
-        var (raft, now, preference) = (Status.Raft, Now, node.Transfer.Preference);
+        var raft = Status.Raft;
+        var now = Now;
+        var preference = node.Transfer.Preference;
         var own = Describe();
         preference.Add(candidacy, own, raft.Leader, Status.CommitIndex, now);
         if (!raft.IsLeader)

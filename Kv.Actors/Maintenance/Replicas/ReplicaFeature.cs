@@ -43,8 +43,8 @@ internal sealed class ReplicaFeature(RunningCore node, CancellationToken stoppin
 
         _setup.Handlers.Serve(PeerRpc.ReplicaDiffers, _ => _setup.Shared.Executor.Run("replica differs", GiveUp, CancellationToken.None));
         ResumeLag();
-        var (setup, raft, lag) = (_setup, node.Actors.Raft, _lag);
-        node.TopLevel.Start(ActorProps.Of(() => new ReplicaLagActor(setup, raft, lag)), "replica-lag");
+        var raft = node.Actors.Raft;
+        node.TopLevel.Start(ActorProps.Of(() => new ReplicaLagActor(_setup, raft, _lag)), "replica-lag");
     }
 
     /// <summary>Records a new replica, or stops one that lacks its setting. The caller has just published the member, so the state is recent.</summary>
