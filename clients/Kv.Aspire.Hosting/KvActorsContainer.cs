@@ -21,13 +21,29 @@ internal sealed class KvActorsContainer(KvActorsResource server) : ContainerReso
     {
         // The image has a command but no entry point, so the application's arguments would replace the program.
         var container = new KvActorsContainer(server) { Entrypoint = Program };
+        var volume = new ContainerMountAnnotation($"{server.Name}-data", DataFolder, ContainerMountType.Volume, isReadOnly: false);
         builder.AddResource(container)
             .WithImage(Image, Version())
-            .WithVolume($"{server.Name}-data", DataFolder)
+            .WithAnnotation(volume)
             .WithHttpEndpoint(port, ClientPort, KvActorsResource.ClientEndpoint)
             .WithEndpoint(KvActorsResource.ClientEndpoint, static endpoint => endpoint.Transport = "http2")     // gRPC must pass a platform's proxy
-            .WithEnvironment("ETCD_ADVERTISE_CLIENT_URLS", server.ConnectionStringExpression);
+            .WithEnvironment("ETCD_ADVERTISE_CLIENT_URLS", AdvertisedUrlOf(server));
+        builder.Eventing.Subscribe<BeforeStartEvent>((_, _) =>
+        {
+            container.RemoveIfReplaced(volume);
+            return Task.CompletedTask;
+        });
         return builder.CreateResourceBuilder(server);
+    }
+
+    /// <summary>The server needs a port in this URL, and some platforms leave it out of the endpoint's own.</summary>
+    private static ReferenceExpression AdvertisedUrlOf(KvActorsResource server)
+    {
+        var endpoint = server.GetEndpoint(KvActorsResource.ClientEndpoint);
+        var scheme = endpoint.Property(EndpointProperty.Scheme);
+        var host = endpoint.Property(EndpointProperty.Host);
+        var port = endpoint.Property(EndpointProperty.Port);
+        return ReferenceExpression.Create($"{scheme}://{host}:{port}");
     }
 
     /// <summary>Returns the version of this package, without the commit that the build appends.</summary>
@@ -35,5 +51,13 @@ internal sealed class KvActorsContainer(KvActorsResource server) : ContainerReso
     {
         var attribute = typeof(KvActorsContainer).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!;
         return attribute.InformationalVersion.Split('+')[0];
+    }
+
+    private void RemoveIfReplaced(ContainerMountAnnotation volume)
+    {
+        if (Annotations.OfType<ContainerMountAnnotation>().Count(static mount => mount.Target.TrimEnd('/') == DataFolder) > 1)
+        {
+            Annotations.Remove(volume);
+        }
     }
 }

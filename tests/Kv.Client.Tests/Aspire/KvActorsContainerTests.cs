@@ -28,7 +28,7 @@ public sealed class KvActorsContainerTests : IDisposable
               "image": "kvactors:{{Version}}",
               "entrypoint": "/usr/local/bin/kvactors",
               "volumes": [{ "name": "kv-data", "target": "/data", "readOnly": false }],
-              "env": { "ETCD_ADVERTISE_CLIENT_URLS": "{kv.bindings.client.url}" },
+              "env": { "ETCD_ADVERTISE_CLIENT_URLS": "{kv.bindings.client.scheme}://{kv.bindings.client.host}:{kv.bindings.client.port}" },
               "bindings": { "client": { "scheme": "http", "protocol": "tcp", "transport": "http2", "targetPort": 2379 } }
             }
             """)!;
@@ -51,6 +51,18 @@ public sealed class KvActorsContainerTests : IDisposable
         Assert.Equal("""["--log-level=debug"]""", store["args"]!.ToJsonString());
         Assert.Equal("one", (string?)store["env"]!["ETCD_NAME"]);
         Assert.Equal(12379, (int?)store["bindings"]!["client"]!["port"]);
+    }
+
+    [Fact]
+    public async Task The_applications_own_volume_replaces_the_default_one()
+    {
+        var resources = await PublishAsync(static builder =>
+        {
+            builder.AddKvActors("kv");
+            builder.CreateResourceBuilder<ContainerResource>("kv").WithVolume("mine", "/data").WithVolume("backups", "/backups");
+        });
+
+        Assert.Equal(["mine", "backups"], resources["kv"]!["volumes"]!.AsArray().Select(static volume => (string?)volume!["name"]));
     }
 
     private async Task<JsonNode> PublishAsync(Action<IDistributedApplicationBuilder> configure)
