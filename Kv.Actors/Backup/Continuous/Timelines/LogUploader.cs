@@ -101,8 +101,11 @@ internal sealed class LogUploader(BackupSource source)
         }
 
         var now = source.Now;
-        var keys = source.Peers.Current(now).Select(static report => report.Key).OfType<uint>().ToList();
         var isBaseEncrypted = _tip?.Base is { Segments.Key: not BackupKeys.NoKey };
+
+        // A replica's key must not stop a backup that has no encryption to lose.
+        var reports = source.Peers.Current(now).Where(report => isBaseEncrypted || !source.Root.Members.IsReplica(new NodeId(report.Member)));
+        var keys = reports.Select(static report => report.Key).OfType<uint>().ToList();
         var awaitsReports = keys.Count == 0 && source.Root.Members.Count > 1 && now.Since(_started) < PeerBackups.Lifetime;
         if (keys.Exists(static key => key != BackupKeys.NoKey))
         {

@@ -79,6 +79,22 @@ public class DisagreementTests
     }
 
     [Fact]
+    public async Task A_replica_with_a_key_does_not_stop_a_backup_without_one()
+    {
+        await using var cluster = new TestCluster(hocon: Hocon);
+        var key = await WriteKeyAsync(cluster, 'a');
+        cluster.Stores["r"] = new MemoryObjectStore(new ConcurrentDictionary<string, byte[]>());
+        var voter = await cluster.StartAsync("a", ["a"]);
+        await voter.Membership.AddAsync([cluster.Url("r")], isLearner: true);
+        await cluster.StartAsync("r", ["a", "r"], "existing", more: $"{key}\nkv.cluster.replica = on");
+        await Eventually.HoldsAsync(() => voter.ContinuousBackup.Status!.Disagreements.Any(static text => text.Contains("encrypts", StringComparison.Ordinal)));
+
+        var revision = await cluster.PutAsync("a", "k", "v");
+
+        await Eventually.HoldsAsync(() => voter.ContinuousBackup.Status!.Newest?.Revision >= revision);
+    }
+
+    [Fact]
     public async Task A_member_does_not_report_a_point_as_verified_that_its_own_key_cannot_read()
     {
         await using var cluster = new TestCluster(hocon: $"{Hocon}kv.backup.continuous.verify-interval = 2s");
