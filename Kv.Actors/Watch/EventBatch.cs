@@ -4,8 +4,8 @@ using Kv.Persistence.GarbageCollection;
 namespace Kv.Actors.Watch;
 
 /// <summary>
-/// The events of one revision, as far as the history still holds them. All watchers of any of the events share the batch, and it is encoded at most once for
-/// each form, unless it is large.
+/// The events of one revision, as far as the history still holds them. All watchers of any of the events share the batch. For many watchers it is encoded
+/// once in each form, unless it is large.
 /// </summary>
 /// <remarks>
 /// Immutable to its readers. It never references a root, so that a stalled stream does not keep old state alive: its builder looks up previous versions before
@@ -18,6 +18,9 @@ public sealed class EventBatch
     /// </summary>
     private const long MaxEncodedBytes = 4 * 1024 * 1024;
 
+    /// <summary>A cached encoding is a copy of each value. For fewer watchers than this, such as Kubernetes' API servers, each encodes its own.</summary>
+    private const int ManyWatchers = 6;
+
     private static readonly int[] _first = [0];
 
     private readonly KeyVersion[] _events;
@@ -29,6 +32,7 @@ public sealed class EventBatch
     private Encoded? _withPrevious;
     private long _plainBytes;
     private long _withPreviousBytes;
+    private int _watchers;
 
     /// <param name="events">All of one main revision, in order of sub; kept, not copied.</param>
     public EventBatch(KeyVersion[] events)
@@ -46,7 +50,7 @@ public sealed class EventBatch
     /// <summary>Number of events; at least one.</summary>
     public int Count => _events.Length;
 
-    /// <summary>Whether more than one watcher gets the batch, so that it pays to encode it once for all.</summary>
+    /// <summary>Whether so many watchers get the batch that it pays to encode it once for all.</summary>
     public bool IsShared { get; private set; }
 
     /// <summary>The keys of several events, ascending.</summary>
@@ -98,8 +102,22 @@ public sealed class EventBatch
         }
     }
 
-    /// <summary>Marks the batch as shared by several watchers. Only for the builder, before the batch is handed over.</summary>
+    /// <summary>Marks the batch as shared by many watchers. Only for the builder, before the batch is handed over.</summary>
     public void Share() => IsShared = true;
+
+    /// <summary>Prepares the batch for one more watcher. Only for the builder, before the batch is handed over.</summary>
+    internal void AddWatcher(WatchSpec spec, IWatchHistory root)
+    {
+        if (++_watchers >= ManyWatchers)
+        {
+            Share();
+        }
+
+        if (spec.PrevKv)
+        {
+            LookUpPrevious(root);
+        }
+    }
 
     /// <summary>Size of all events in a response, tags and lengths included. O(n) the first time.</summary>
     public long Bytes(bool prevKv)

@@ -105,7 +105,6 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
             (_foundFor, _served) = (revision, 0);
         }
 
-        WatchCursor? first = null;
         for (; _served < _found.Count; _served++)
         {
             var cursor = _found[_served];
@@ -125,17 +124,7 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
                 continue;
             }
 
-            first ??= cursor;
-            if (cursor != first)
-            {
-                batch.Share();
-            }
-
-            if (cursor.Spec.PrevKv)
-            {
-                batch.LookUpPrevious(history);
-            }
-
+            batch.AddWatcher(cursor.Spec, history);
             if (cursor.Found is null)
             {
                 cursor.Found = [];

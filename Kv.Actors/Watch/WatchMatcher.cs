@@ -196,20 +196,13 @@ public sealed class WatchMatcher<TStream>(WatchLimits limits)
         _found.Clear();
         _tree.Stab(change.Key, _found);
         EventBatch? batch = null;
-        var watchers = 0;
         foreach (var registration in _found)
         {
             if (registration.Wants(change))
             {
                 batch ??= new EventBatch([change]);
-                watchers++;
                 Add(registration, batch, root);
             }
-        }
-
-        if (watchers > 1)
-        {
-            batch!.Share();
         }
     }
 
@@ -224,30 +217,19 @@ public sealed class WatchMatcher<TStream>(WatchLimits limits)
         var batch = new EventBatch(events);
         _found.Clear();
         _tree.Stab(batch.Keys, _found);
-        var watchers = 0;
         foreach (var registration in _found)
         {
             var spec = registration.Cursor.Spec;
             if (batch.Revision >= spec.StartRevision && batch.Has(spec))
             {
-                watchers++;
                 Add(registration, batch, root);
             }
-        }
-
-        if (watchers > 1)
-        {
-            batch.Share();
         }
     }
 
     private void Add(Registration registration, EventBatch batch, IWatchHistory root)
     {
-        if (registration.Cursor.Spec.PrevKv)
-        {
-            batch.LookUpPrevious(root);
-        }
-
+        batch.AddWatcher(registration.Cursor.Spec, root);
         var subscriber = registration.Subscriber;
         if (subscriber.Pending.Count == 0)
         {

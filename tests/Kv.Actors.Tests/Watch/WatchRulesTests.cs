@@ -176,6 +176,23 @@ public sealed class WatchRulesTests
             [.. ids.Select(static id => $"{id} created @1"), .. ids.Select(static id => $"{id} canceled @1")], core.Take(long.MaxValue)!.Responses.Text());
     }
 
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(6, true)]
+    public void Only_many_watchers_share_an_encoded_copy_of_an_event(int watchers, bool isShared)
+    {
+        var stream = new Harness(_store);
+        for (var i = 0; i < watchers; i++)
+        {
+            stream.Create(Spec("a"));
+        }
+
+        var responses = stream.Settle().Write("a=1").ReadAll();
+
+        var events = responses.Where(static response => response.Count > 0);
+        Assert.Equal(Enumerable.Repeat(isShared, watchers), events.Select(static response => response[0].Batch.IsShared));
+    }
+
     [Fact]
     public void An_invalid_watch_is_refused_with_the_exact_reason()
     {

@@ -9,7 +9,7 @@ using WatchResponse = Kv.Actors.Watch.WatchResponse;
 
 namespace Kv.Gateway.Services;
 
-/// <summary>A watch response with its header, which is written from shared, already encoded events.</summary>
+/// <summary>A watch response with its header, which is written from shared events.</summary>
 /// <param name="Header">The header fields.</param>
 public sealed record WatchFrame(WatchResponse Response, WatchHeader Header)
 {
@@ -17,7 +17,7 @@ public sealed record WatchFrame(WatchResponse Response, WatchHeader Header)
     internal int WritePart(IBufferWriter<byte> output, ref int from, int enough) => WatchWire.WritePart(output, Response, Header, ref from, enough);
 }
 
-/// <summary>etcdserverpb.Watch as a gRPC method: like generated code, but events are encoded once for all watchers.</summary>
+/// <summary>etcdserverpb.Watch as a gRPC method: like generated code, but events are encoded without message objects.</summary>
 public static class WatchBinding
 {
     /// <summary>The service's name on the wire.</summary>
