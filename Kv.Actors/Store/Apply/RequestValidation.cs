@@ -142,7 +142,7 @@ public static class RequestValidation
     private static long PutCost(RepeatedField<RequestOp> ops)
     {
         var cost = 0L;
-        foreach (var op in ops)
+        foreach (var op in ops.AsSpan())
         {
             cost += op.RequestCase switch
             {
@@ -163,7 +163,7 @@ public static class RequestValidation
 
     private static bool AreRanges(RepeatedField<RequestOp> ops)
     {
-        foreach (var op in ops)
+        foreach (var op in ops.AsSpan())
         {
             if (op.RequestCase != RequestOp.RequestOneofCase.RequestRange)
             {
@@ -176,7 +176,7 @@ public static class RequestValidation
 
     private static bool AreSerializable(RepeatedField<RequestOp> ops)
     {
-        foreach (var op in ops)
+        foreach (var op in ops.AsSpan())
         {
             if (op.RequestCase != RequestOp.RequestOneofCase.RequestRange || !op.RequestRange.Serializable)
             {
@@ -195,7 +195,7 @@ public static class RequestValidation
             return KvError.TooManyOps;
         }
 
-        foreach (var compare in request.Compare)
+        foreach (var compare in request.Compare.AsSpan())
         {
             if (compare.Key.IsEmpty)
             {
@@ -209,7 +209,7 @@ public static class RequestValidation
 
     private static KvError CheckOps(RepeatedField<RequestOp> ops, int maxOps)
     {
-        foreach (var op in ops)
+        foreach (var op in ops.AsSpan())
         {
             var error = op.RequestCase switch
             {
@@ -244,7 +244,7 @@ public static class RequestValidation
         internal static Modifications? Collect(RepeatedField<RequestOp> ops)
         {
             var all = new Modifications();
-            foreach (var op in ops)
+            foreach (var op in ops.AsSpan())
             {
                 if (op.RequestCase == RequestOp.RequestOneofCase.RequestDeleteRange
                     && KvMapper.RangeOf(op.RequestDeleteRange.Key, op.RequestDeleteRange.RangeEnd) is { IsFromKey: false } deleted)
@@ -253,7 +253,7 @@ public static class RequestValidation
                 }
             }
 
-            foreach (var op in ops)
+            foreach (var op in ops.AsSpan())
             {
                 if (op.RequestCase == RequestOp.RequestOneofCase.RequestTxn && !all.AddNested(op.RequestTxn))
                 {
@@ -261,7 +261,7 @@ public static class RequestValidation
                 }
             }
 
-            foreach (var op in ops)
+            foreach (var op in ops.AsSpan())
             {
                 if (op.RequestCase == RequestOp.RequestOneofCase.RequestPut && !all.AddPut(op.RequestPut.Key))
                 {

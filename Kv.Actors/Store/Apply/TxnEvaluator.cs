@@ -85,7 +85,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     private void Decide(TxnRequest request)
     {
         var holds = true;
-        foreach (var compare in request.Compare)
+        foreach (var compare in request.Compare.AsSpan())
         {
             if (!TxnCompare.IsSatisfied(state, compare))
             {
@@ -95,7 +95,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         }
 
         _path.Add(holds);
-        foreach (var op in holds ? request.Success : request.Failure)
+        foreach (var op in BranchOf(request, holds))
         {
             if (op.RequestCase == RequestOp.RequestOneofCase.RequestTxn)
             {
@@ -107,7 +107,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     /// <summary>Checks the chosen operations. Returns the first error of a put; the first of a range is kept in <see cref="_rangeError"/>.</summary>
     private KvError Check(TxnRequest request)
     {
-        foreach (var op in _path[_next++] ? request.Success : request.Failure)
+        foreach (var op in BranchOf(request, _path[_next++]))
         {
             var error = op.RequestCase switch
             {
@@ -177,8 +177,8 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     {
         var succeeded = _path[_next++];
         var response = new TxnResponse { Header = new ResponseHeader(), Succeeded = succeeded };
-        var ops = succeeded ? request.Success : request.Failure;
-        response.Responses.Capacity = ops.Count;
+        var ops = BranchOf(request, succeeded);
+        response.Responses.Capacity = ops.Length;
         foreach (var op in ops)
         {
             response.Responses.Add(op.RequestCase switch
@@ -300,6 +300,8 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
 
         return kvs;
     }
+
+    private static ReadOnlySpan<RequestOp> BranchOf(TxnRequest request, bool holds) => (holds ? request.Success : request.Failure).AsSpan();
 
     private static T Required<T>(T? writer)
         where T : class => writer ?? throw new InvalidOperationException("a transaction run as read-only has a write in it");

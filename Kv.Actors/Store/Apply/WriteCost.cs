@@ -51,7 +51,7 @@ internal readonly record struct WriteCost(long Store, long Events, long Snapshot
     private static WriteCost Of(RepeatedField<RequestOp> ops)
     {
         var sum = default(WriteCost);
-        foreach (var op in ops)
+        foreach (var op in ops.AsSpan())
         {
             var cost = op.RequestCase switch
             {

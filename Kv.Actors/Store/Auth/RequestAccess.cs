@@ -95,7 +95,7 @@ public static class RequestAccess
 
     private static bool IsPermitted(TxnRequest txn, KeyAccess access, Func<LeaseId, KeyAccess, bool> canWriteKeysOf)
     {
-        foreach (var compare in txn.Compare)
+        foreach (var compare in txn.Compare.AsSpan())
         {
             if (!access.CanRead(compare.Key.Span, compare.RangeEnd.Span))
             {
@@ -108,7 +108,7 @@ public static class RequestAccess
 
     private static bool IsPermitted(RepeatedField<RequestOp> ops, KeyAccess access, Func<LeaseId, KeyAccess, bool> canWriteKeysOf)
     {
-        foreach (var op in ops)
+        foreach (var op in ops.AsSpan())
         {
             var isPermitted = op.RequestCase switch
             {
