@@ -216,11 +216,14 @@ public sealed class RequestAuthorizer
     /// <summary>Replicates a request on behalf of the call's user and returns the result of applying it.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     public Task<TResponse> ProposeAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
+        where TResponse : class => TryProposeAsync<TResponse>(request, context).OrThrow();
+
+    /// <summary>Like <see cref="ProposeAsync"/>, but returns the node's error.</summary>
+    internal Task<Outcome<TResponse>> TryProposeAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
         where TResponse : class
     {
         var hasUsers = _node.PublishedState.Current.Auth.IsEnabled;
-        var answered = hasUsers ? ProposeAsUserAsync<TResponse>(request, context) : ProposeWithoutUserAsync<TResponse>(request, context);
-        return answered.OrThrow();
+        return hasUsers ? ProposeAsUserAsync<TResponse>(request, context) : ProposeWithoutUserAsync<TResponse>(request, context);
     }
 
     /// <summary>Proposes without a user, and retries with the call's user if auth turns out to have been enabled before the request was applied.</summary>

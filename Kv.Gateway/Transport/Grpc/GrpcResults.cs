@@ -23,10 +23,13 @@ internal static class GrpcResults
 
     /// <summary>Waits for the response and returns it, or fails with the error as a status.</summary>
     /// <remarks>It throws nothing itself, because an exception would be most of the cost of a refusal.</remarks>
-    public static Task<T> OrThrow<T>(this Task<Outcome<T>> answered)
+    /// <param name="answered">The node's answer.</param>
+    /// <param name="duration">Records the time until the answer; null if the caller does that.</param>
+    /// <param name="started">The timestamp at which that time begins.</param>
+    public static Task<T> OrThrow<T>(this Task<Outcome<T>> answered, RequestDuration? duration = null, long started = 0)
         where T : class
     {
-        var result = new Result<T>(answered);
+        var result = new Result<T>(answered, duration, started);
         if (answered.IsCompleted)
         {
             result.Complete();
@@ -39,11 +42,12 @@ internal static class GrpcResults
         return result.Task;
     }
 
-    private sealed class Result<T>(Task<Outcome<T>> answered) : TaskCompletionSource<T>
+    private sealed class Result<T>(Task<Outcome<T>> answered, RequestDuration? duration, long started) : TaskCompletionSource<T>
         where T : class
     {
         public void Complete()
         {
+            duration?.Record(answered.IsCompletedSuccessfully && answered.Result.Ok, started);
             if (answered.IsCanceled)
             {
                 SetCanceled();

@@ -18,16 +18,6 @@ internal sealed class RequestDuration(MetricFamily<Histogram> family, string typ
     public void Record(bool succeeded, long started) =>
         (succeeded ? _succeeded ??= family.With(type, "true") : _failed ??= family.With(type, "false")).RecordSince(started);
 
-    /// <summary>Records a request that began at a <see cref="Stopwatch"/> timestamp when its response is ready, and returns the response.</summary>
-    public Task<T> RecordAsync<T>(long started, Task<T> response)
-    {
-        // An await would throw each refusal again.
-        _ = response.ContinueWith(
-            ended => Record(ended.IsCompletedSuccessfully, started),
-            CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        return response;
-    }
-
     private static string? TypeOf(string service, string method) => (service, method) switch
     {
         ("etcdserverpb.KV", "Compact") => "Compaction",

@@ -124,8 +124,8 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
 
         var started = Stopwatch.GetTimestamp();
         return RequestValidation.IsReadOnly(request)
-            ? _readTxns.RecordAsync(started, ReadOnly<TResponse>(request, context).OrThrow())
-            : _writeTxns.RecordAsync(started, authorizer.ProposeAsync<TResponse>(new InternalRaftRequest { Txn = request }, context));
+            ? ReadOnly<TResponse>(request, context).OrThrow(_readTxns, started)
+            : authorizer.TryProposeAsync<TResponse>(new InternalRaftRequest { Txn = request }, context).OrThrow(_writeTxns, started);
     }
 
     /// <inheritdoc/>
