@@ -1,3 +1,5 @@
+using Kv.Persistence.GarbageCollection;
+
 namespace Kv.Actors.Metrics;
 
 /// <summary>Metrics of parts that etcd has and this service does not (bbolt, the v2 store, Go's runtime), each with the nearest equivalent value.</summary>
@@ -70,8 +72,8 @@ internal static class EtcdCompatibilityMetrics
         var version = $"dotnet{Environment.Version}";
         registry.Gauges("etcd_server_go_version", "Which runtime the server is running with.", "server_go_version").With(version).Set(1);
         registry.Gauges("go_info", "Information about the runtime.", "version").With(version).Set(1);
-        registry.SummaryFrom("go_gc_duration_seconds", "Garbage collector pauses; every quantile reports the most recent pause.",
-            static () => new Summary(LastPause(), GC.GetTotalPauseDuration().TotalSeconds, GC.CollectionCount(0)));
+        var pauses = PauseLog.OfProcess;
+        registry.SummaryFrom("go_gc_duration_seconds", "Garbage collector pauses. The quantiles are those of the last 256.", () => Summarize(pauses));
         registry.GaugeFrom(
             "go_goroutines", "Number of thread pool threads plus queued work items.", static () => ThreadPool.ThreadCount + ThreadPool.PendingWorkItemCount);
         registry.GaugeFrom("go_threads", "Threads of the process.", static () => MetricsProcess.Threads());
@@ -92,5 +94,8 @@ internal static class EtcdCompatibilityMetrics
             static () => GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes);
     }
 
-    private static double LastPause() => GC.GetGCMemoryInfo(GCKind.Any).PauseDurations is [var pause, ..] ? pause.TotalSeconds : 0;
+    private static Summary Summarize(PauseLog pauses) => new(Latest: 0, GC.GetTotalPauseDuration().TotalSeconds, GC.CollectionCount(0))
+    {
+        Sorted = [.. pauses.ToArray().Select(static pause => pause.TotalSeconds).Order()],
+    };
 }

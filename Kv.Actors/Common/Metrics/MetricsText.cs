@@ -14,7 +14,7 @@ public static class MetricsText
     /// <summary>The content type of the response.</summary>
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-    private static readonly string[] _quantiles = ["0", "0.25", "0.5", "0.75", "1"];
+    private static readonly double[] _quantiles = [0, 0.25, 0.5, 0.75, 1];
 
     /// <summary>Writes all metrics.</summary>
     public static string Write(MetricsRegistry registry)
@@ -90,7 +90,7 @@ public static class MetricsText
     {
         foreach (var quantile in _quantiles)
         {
-            page.Append(family.Name).Append("{quantile=\"").Append(quantile).Append("\"} ").Append(Number(summary.Latest)).Append('\n');
+            page.Append(family.Name).Append("{quantile=\"").Append(Number(quantile)).Append("\"} ").Append(Number(summary.Quantile(quantile))).Append('\n');
         }
 
         Line(page, family, "_sum", [], null, Number(summary.Sum));

@@ -46,6 +46,27 @@ public class NodeMetricsTests
     }
 
     [Fact]
+    public void A_summary_has_the_quantiles_of_its_recent_values()
+    {
+        var registry = new MetricsRegistry();
+        registry.SummaryFrom("a", "A.", static () => new Summary(Latest: 0, Sum: 100, Count: 20) { Sorted = [1, 2, 3, 4, 5, 6, 7, 8, 9] });
+        Assert.Equal(
+            """
+            # HELP a A.
+            # TYPE a summary
+            a{quantile="0"} 1
+            a{quantile="0.25"} 3
+            a{quantile="0.5"} 5
+            a{quantile="0.75"} 7
+            a{quantile="1"} 9
+            a_sum 100
+            a_count 20
+
+            """,
+            MetricsText.Write(registry));
+    }
+
+    [Fact]
     public void A_name_can_be_registered_once()
     {
         var registry = new MetricsRegistry();
