@@ -10,9 +10,9 @@ namespace Kv.Persistence.GarbageCollection;
 ///  memory      ____/‾‾‾‾‾‾‾‾‾‾‾‾‾‾‾‾‾‾\____
 ///              grows   no more for 15 s │ collections, a step each 2 s
 /// </code>
-/// Each step starts a full background collection, which pauses the process for about a millisecond. No steps run while the store grows. Afterwards only gaps
-/// between objects remain. If the burst left little live data, the heap is compacted at the end, which pauses the process once, for up to 100 ms. A larger heap
-/// keeps its gaps for later allocations.
+/// Each step starts a full background collection, which pauses the process for about a millisecond. No steps run while the store grows or is busy.
+/// Afterwards only gaps between objects remain. If the burst left little live data, the heap is compacted at the end, which pauses the process once, for up to
+/// 100 ms. A larger heap keeps its gaps for later allocations.
 /// </remarks>
 public sealed class HeapTrimmer : IDisposable
 {
@@ -38,8 +38,8 @@ public sealed class HeapTrimmer : IDisposable
     /// <summary>A heap up to this size is compacted at the first poll. Most of it is garbage of the start, which an idle process never collects.</summary>
     private const long StartBytes = 16 << 20;
 
-    /// <summary>A process that allocates this much between two polls has collections of its own. More of them would take CPU time from its clients.</summary>
-    private const long BusyBytes = 128 << 20;
+    /// <summary>A process that allocates this fast has collections of its own. More of them would take CPU time from its clients.</summary>
+    private const long BusyBytesPerSecond = 20 << 20;
 
     private const int StablePolls = 3;
     private const int YoungCollections = 4;                    // per step, which gives twenty in five steps
@@ -61,6 +61,8 @@ public sealed class HeapTrimmer : IDisposable
         _heap = heap;
         _timer = clock.CreateTimer(_ => Poll(), null, PollInterval, Timeout.InfiniteTimeSpan);
     }
+
+    private TimeSpan Interval => _left > 0 ? StepInterval : PollInterval;
 
     /// <summary>Starts trimming this process's heap. Returns null with the server GC, which manages this itself.</summary>
     public static HeapTrimmer? OfProcess(TimeProvider clock) => GCSettings.IsServerGC
@@ -90,16 +92,18 @@ public sealed class HeapTrimmer : IDisposable
         _hasPolled = true;
         var allocatedBefore = _allocated;
         _allocated = _heap.Allocated();
-        if (_left > 0)
+        var isBusy = _allocated - allocatedBefore >= BusyBytesPerSecond * Interval.TotalSeconds;
+        if (_left > 0 && !isBusy)
         {
             Step();
         }
         else
         {
-            Watch(_heap.Committed(), isBusy: _allocated - allocatedBefore >= BusyBytes);
+            _left = 0;                                         // the steps begin again when the load has ended
+            Watch(_heap.Committed(), isBusy);
         }
 
-        _timer.Change(_left > 0 ? StepInterval : PollInterval, Timeout.InfiniteTimeSpan);
+        _timer.Change(Interval, Timeout.InfiniteTimeSpan);
     }
 
     private void Watch(long bytes, bool isBusy)

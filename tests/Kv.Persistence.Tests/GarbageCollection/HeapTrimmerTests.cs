@@ -75,6 +75,26 @@ public sealed class HeapTrimmerTests : IDisposable
     }
 
     [Fact]
+    public void A_heavy_load_interrupts_the_trimming_until_it_has_ended()
+    {
+        _committed = 20 * Small;
+        while (_full == 0)
+        {
+            Pass(HeapTrimmer.StepInterval);
+        }
+
+        for (var i = 0; i < 60; i++)
+        {
+            _allocated += 70 << 20;
+            Pass(HeapTrimmer.StepInterval);
+        }
+
+        Assert.Equal(1, _full);
+        Pass(TimeSpan.FromMinutes(1));
+        Assert.Equal(HeapTrimmer.Steps, _full);
+    }
+
+    [Fact]
     public void The_heap_is_compacted_only_when_it_has_few_objects()
     {
         (_committed, _inUse) = (4 * Small, HeapTrimmer.MovableBytes + 1);
