@@ -21,7 +21,7 @@ public sealed class ReadmeFaultTests
     private const int LargestValue = (3 << 19) - 100;
 
     /// <summary>The starts of log lines, and of the lines with their exceptions.</summary>
-    private static readonly string[] _logPrefixes = ["[", "warn:", "Cause: ", " "];
+    private static readonly string[] _logPrefixes = ["[", "info:", "warn:", "fail:", "crit:", "Cause: ", "---", " "];
 
     private static string ExamplesFolder
     {
@@ -127,7 +127,7 @@ public sealed class ReadmeFaultTests
         {
             await member.KillAsync();
 
-            await UntilNodesHaveRenewedAsync(kv);
+            await UntilNodesHaveRenewedAsync(kv, () => members.LogTails(20));
             Assert.Equal(address, await billing.Ask<string>("where", Eventually.Limit));
             await member.LaunchAsync();
         }
@@ -160,14 +160,16 @@ public sealed class ReadmeFaultTests
         });
 
     /// <summary>Waits until a lease of 10 s has expired, which is longer than that of a node.</summary>
-    private static async Task UntilNodesHaveRenewedAsync(KvClient kv)
+    private static async Task UntilNodesHaveRenewedAsync(KvClient kv, Func<string> logs)
     {
-        await UntilAsync(async () =>
+        await UntilAsync(PutTimerAsync, logs);
+        await UntilAsync(async () => await kv.GetAsync("timer") is null, logs);
+
+        async Task<bool> PutTimerAsync()
         {
             await using var other = new KvClient([.. kv.Maintenance.Endpoints]);
             await other.PutAsync("timer", "", await other.GrantLeaseAsync(TimeSpan.FromSeconds(10)));
             return true;
-        });
-        await UntilAsync(async () => await kv.GetAsync("timer") is null);
+        }
     }
 }

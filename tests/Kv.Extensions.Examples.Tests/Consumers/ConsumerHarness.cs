@@ -50,7 +50,7 @@ public abstract class ConsumerHarness : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         await StartMemberAsync();
-        Store = new KvClient(Url);
+        Store = new KvClient(new KvClientOptions { Endpoints = { Url }, Timeout = Eventually.Limit });
     }
 
     public virtual async ValueTask DisposeAsync()
