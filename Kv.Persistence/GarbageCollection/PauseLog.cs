@@ -18,7 +18,7 @@ internal sealed class PauseLog
     /// <summary>The log of this process. It begins when it is first used.</summary>
     public static PauseLog OfProcess => _ofProcess.Value;
 
-    /// <summary>Adds the collections since the last call, each with an equal share of their time. It allocates nothing.</summary>
+    /// <summary>Adds the collections since the last call, each with an equal share of their time.</summary>
     /// <param name="collections">The number of all collections so far.</param>
     /// <param name="total">The sum of their pauses.</param>
     public void Add(int collections, TimeSpan total)
@@ -62,9 +62,9 @@ internal sealed class PauseLog
     {
         ~Garbage()
         {
-            log.Add(GC.CollectionCount(0), GC.GetTotalPauseDuration());
             try
             {
+                log.Add(GC.CollectionCount(0), GC.GetTotalPauseDuration());
                 _ = new Garbage(log);                          // this one has grown older, so young collections would miss it
             }
             catch (OutOfMemoryException)                       // an exception in a finalizer ends the process
