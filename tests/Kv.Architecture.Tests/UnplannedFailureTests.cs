@@ -38,6 +38,7 @@ public sealed partial class UnplannedFailureTests
         ["Kv.Gateway/Transport/Http2/Http2Connection.Frames.cs"] = OwnRequest,
         ["Kv.Gateway/Transport/Http2/Http2Output.Flush.cs"] = "closes one connection; the thread's encoder is left empty",
         ["Kv.Persistence/GarbageCollection/LargeArrays.cs"] = "the function only allocates",
+        ["Kv.Persistence/GarbageCollection/PauseLog.cs"] = "only a metric misses a pause, which the next collection adds",
         ["Kv.Persistence/Journal/PromptJournal.cs"] = "fails the write, which stops its actor; Raft's stops the member",
         ["Kv.Persistence/Journal/WalJournal.cs"] = "removes the event from the thread's buffer and rejects it; Raft then stops the member",
         ["Kv.Persistence/Wal/WalWriter.cs"] = Stops,

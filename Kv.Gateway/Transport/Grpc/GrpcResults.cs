@@ -26,7 +26,7 @@ internal static class GrpcResults
     /// <param name="answered">The node's answer.</param>
     /// <param name="duration">Records the time until the answer; null if the caller does that.</param>
     /// <param name="started">The timestamp at which that time begins.</param>
-    public static Task<T> OrThrow<T>(this Task<Outcome<T>> answered, RequestDuration? duration = null, long started = 0)
+    public static Task<T> OrThrow<T>(this Task<Outcome<T>> answered, IRequestTimer? duration = null, long started = 0)
         where T : class
     {
         var result = new Result<T>(answered, duration, started);
@@ -42,7 +42,7 @@ internal static class GrpcResults
         return result.Task;
     }
 
-    private sealed class Result<T>(Task<Outcome<T>> answered, RequestDuration? duration, long started) : TaskCompletionSource<T>
+    private sealed class Result<T>(Task<Outcome<T>> answered, IRequestTimer? duration, long started) : TaskCompletionSource<T>
         where T : class
     {
         public void Complete()

@@ -6,7 +6,7 @@ namespace Kv.Gateway.Grpc;
 /// <summary>Records <c>etcd_server_request_duration_seconds</c> for one type of request. A series appears with its first request.</summary>
 /// <param name="family">The metric.</param>
 /// <param name="type">etcd's name of the type.</param>
-internal sealed class RequestDuration(MetricFamily<Histogram> family, string type)
+internal sealed class RequestDuration(MetricFamily<Histogram> family, string type) : IRequestTimer
 {
     private Histogram? _succeeded, _failed;
 
