@@ -10,20 +10,25 @@ internal static class TxnCompare
     /// <summary>Whether a condition is satisfied. Over a range it must be satisfied by every key; an empty range counts as one missing key.</summary>
     internal static bool IsSatisfied(IKvReader state, Compare compare)
     {
-        if (compare.RangeEnd.IsEmpty)
+        if (!compare.RangeEnd.IsEmpty)
         {
-            return state.Get(compare.Key.Span) is { } one ? IsSatisfied(compare, one) : IsSatisfiedByMissing(compare);
+            return IsSatisfiedByRange(state, compare);
         }
 
-        var range = KvMapper.RangeOf(compare.Key, compare.RangeEnd);
-        return state.Find(range, static _ => true) is null
-            ? IsSatisfiedByMissing(compare)
-            : state.Find(range, kv => !IsSatisfied(compare, kv)) is null;              // stops at the first key that does not match
+        return state.Get(compare.Key.Span) is { } one ? IsSatisfied(compare, one) : IsSatisfiedByMissing(compare);
     }
 
     /// <summary>Whether the bytes of a value, which may be in a file, are needed to compare it. Values of different lengths are never equal.</summary>
     internal static bool NeedsValue(Compare compare, KeyVersion kv) =>
         compare.Result is Compare.Types.CompareResult.Greater or Compare.Types.CompareResult.Less || kv.ValueLength == compare.Value.Length;
+
+    private static bool IsSatisfiedByRange(IKvReader state, Compare compare)
+    {
+        var range = KvMapper.RangeOf(compare.Key, compare.RangeEnd);
+        return state.Find(range, static _ => true) is null
+            ? IsSatisfiedByMissing(compare)
+            : state.Find(range, kv => !IsSatisfied(compare, kv)) is null;              // stops at the first key that does not match
+    }
 
     /// <summary>Whether a condition is satisfied by a missing key, which has zeros and no value: every comparison with its value is false.</summary>
     private static bool IsSatisfiedByMissing(Compare compare) =>

@@ -8,11 +8,11 @@ namespace Kv.Actors.Apply;
 /// <summary>Runs a transaction in three passes: evaluate the conditions, check every chosen operation, execute.</summary>
 /// <remarks>
 /// All decisions and checks see the state before the transaction; only execution sees its own writes. Each pass visits the
-/// chosen branches in the same order, so the decisions are a plain list that the later passes read off:
+/// chosen branches in the same order, so the decisions of nested transactions are a plain list that the later passes read off:
 /// <code>
-///  if a=1                       true
-///  then [ if b=2 else [ … ],    true, false
-///         put c, if d=3 then…]  true, false, true
+///  if a=1
+///  then [ if b=2 else [ … ],    false
+///         put c, if d=3 then…]  false, true
 /// </code>
 /// Source: docs/reference/semantics/kv.md §6 to §7.
 /// </remarks>
@@ -20,7 +20,7 @@ namespace Kv.Actors.Apply;
 /// <param name="leases">Null for a read-only transaction.</param>
 /// <param name="isAwaited">Whether a caller waits for the response. If not, as on other members and during replay, nothing is read for it.</param>
 /// <param name="inlineBytes">The memory for keys and values in the response's message. The others are left to its encoder.</param>
-internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, bool isAwaited, long inlineBytes)
+internal ref struct TxnEvaluator(IKvReader state, ILeaseAttachments? leases, bool isAwaited, long inlineBytes)
 {
     /// <summary>The inline bytes of a response that is sent to a client. Up to this size, a message is cheaper than a template.</summary>
     public const long SmallResponseBytes = 16 * 1024;
@@ -28,7 +28,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     /// <summary>The memory of a key's objects in a message.</summary>
     private const int KeyValueBytes = 150;
 
-    private readonly List<bool> _path = [];
+    private List<bool>? _nested;                               // null without nested transactions
     private int _next;
     private long _answerBytes;
     private Dictionary<ResponseOp, VersionList>? _deferred;
@@ -58,9 +58,9 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         }
 
         (_put, _delete) = (put, delete);
-        Decide(request);
-        _next = 0;
-        var error = Check(request);
+        var succeeded = IsSatisfied(request);
+        DecideNested(request, succeeded);
+        var error = Check(request, succeeded);
         if (error == KvError.None)
         {
             error = _rangeError;        // errors of puts take precedence, regardless of position
@@ -72,7 +72,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         }
 
         _next = 0;
-        var response = Execute(request);
+        var response = Execute(request, succeeded);
         response.Header.Revision = state.CurrentRevision;
         if (_lacksValue)
         {
@@ -82,32 +82,39 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         return new TxnResponseEncoder(response, _deferred);
     }
 
-    private void Decide(TxnRequest request)
+    private readonly bool IsSatisfied(TxnRequest request)
     {
-        var holds = true;
         foreach (var compare in request.Compare.AsSpan())
         {
             if (!TxnCompare.IsSatisfied(state, compare))
             {
-                holds = false;
-                break;
+                return false;
             }
         }
 
-        _path.Add(holds);
-        foreach (var op in BranchOf(request, holds))
+        return true;
+    }
+
+    private void DecideNested(TxnRequest request, bool succeeded)
+    {
+        foreach (var op in BranchOf(request, succeeded))
         {
             if (op.RequestCase == RequestOp.RequestOneofCase.RequestTxn)
             {
-                Decide(op.RequestTxn);
+                var holds = IsSatisfied(op.RequestTxn);
+                _nested ??= [];
+                _nested.Add(holds);
+                DecideNested(op.RequestTxn, holds);
             }
         }
     }
 
+    private bool TakeDecision() => _nested![_next++];
+
     /// <summary>Checks the chosen operations. Returns the first error of a put; the first of a range is kept in <see cref="_rangeError"/>.</summary>
-    private KvError Check(TxnRequest request)
+    private KvError Check(TxnRequest request, bool succeeded)
     {
-        foreach (var op in BranchOf(request, _path[_next++]))
+        foreach (var op in BranchOf(request, succeeded))
         {
             var error = op.RequestCase switch
             {
@@ -115,7 +122,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
                 RequestOp.RequestOneofCase.RequestPut when leases is not null =>
                     KeepsMissingKey(op.RequestPut) ? KvError.KeyNotFound : KvApplier.CheckPut(state, leases, op.RequestPut),
                 RequestOp.RequestOneofCase.RequestDeleteRange => NoteDelete(op.RequestDeleteRange),
-                RequestOp.RequestOneofCase.RequestTxn => Check(op.RequestTxn),
+                RequestOp.RequestOneofCase.RequestTxn => Check(op.RequestTxn, TakeDecision()),
                 _ => KvError.None,
             };
             if (error != KvError.None)
@@ -144,7 +151,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     /// Whether a put keeps the value or lease of a key that does not exist, or that an earlier operation deletes. Unlike for a standalone put, this is checked
     /// before the lease.
     /// </summary>
-    private bool KeepsMissingKey(PutRequest put) => (put.IgnoreValue || put.IgnoreLease)
+    private readonly bool KeepsMissingKey(PutRequest put) => (put.IgnoreValue || put.IgnoreLease)
         && ((_deletedFrom is not null && put.Key.Span.SequenceCompareTo(_deletedFrom.Span) >= 0) || state.Get(put.Key.Span) is null);
 
     private KvError NoteRange(long revision)
@@ -158,7 +165,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     }
 
     /// <summary>Checks the revision of a range inside a transaction: unlike in a standalone range, a negative one is below the compact revision.</summary>
-    private KvError CheckRange(long revision)
+    private readonly KvError CheckRange(long revision)
     {
         if (revision == 0)
         {
@@ -173,9 +180,8 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         return revision < state.CompactRevision ? KvError.Compacted : KvError.None;
     }
 
-    private TxnResponse Execute(TxnRequest request)
+    private TxnResponse Execute(TxnRequest request, bool succeeded)
     {
-        var succeeded = _path[_next++];
         var response = new TxnResponse { Header = new ResponseHeader(), Succeeded = succeeded };
         var ops = BranchOf(request, succeeded);
         response.Responses.Capacity = ops.Length;
@@ -186,7 +192,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
                 RequestOp.RequestOneofCase.RequestRange => Range(op.RequestRange),
                 RequestOp.RequestOneofCase.RequestPut => Put(op.RequestPut),
                 RequestOp.RequestOneofCase.RequestDeleteRange => DeleteRange(op.RequestDeleteRange),
-                RequestOp.RequestOneofCase.RequestTxn => new ResponseOp { ResponseTxn = Execute(op.RequestTxn) },
+                RequestOp.RequestOneofCase.RequestTxn => new ResponseOp { ResponseTxn = Execute(op.RequestTxn, TakeDecision()) },
                 _ => new ResponseOp(),      // an op with no request set is refused before it is proposed
             });
         }
@@ -194,7 +200,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         return response;
     }
 
-    private MvccStore.WriteTxn Txn => (MvccStore.WriteTxn)state;
+    private readonly MvccStore.WriteTxn Txn => (MvccStore.WriteTxn)state;
 
     private ResponseOp Put(PutRequest request)
     {
@@ -263,7 +269,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     }
 
     /// <summary>Leaves an operation's keys to the encoder if the response has outgrown its inline bytes.</summary>
-    private bool TryDefer(ResponseOp op, ReadOnlySpan<KeyVersion> kvs, bool keysOnly = false)
+    private bool TryDefer(ResponseOp op, scoped ReadOnlySpan<KeyVersion> kvs, bool keysOnly = false)
     {
         foreach (var kv in kvs)
         {
