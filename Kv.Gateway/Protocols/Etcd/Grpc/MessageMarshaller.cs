@@ -2,6 +2,7 @@ using System.Buffers;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Apply;
+using Kv.Gateway.Http2;
 using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Grpc;
@@ -11,7 +12,7 @@ namespace Kv.Gateway.Grpc;
 internal static class MessageMarshaller
 {
     /// <summary>Creates the marshaller of a message type.</summary>
-    /// <param name="check">Throws an <see cref="RpcException"/> for bytes that must not be parsed; null accepts all.</param>
+    /// <param name="check">Throws an <see cref="RpcException"/> for bytes that must not be parsed, and does not keep them; null accepts all.</param>
     public static Marshaller<T> Of<T>(MessageParser<T> parser, Action<ReadOnlyMemory<byte>>? check = null)
         where T : class, IMessage<T>
     {
@@ -26,7 +27,11 @@ internal static class MessageMarshaller
             context =>
             {
                 var bytes = context.PayloadAsReadOnlySequence();
-                check?.Invoke(bytes.IsSingleSegment ? bytes.First : LargeArrays.CopyOf(bytes));
+                if (check is not null)
+                {
+                    Check(check, bytes);
+                }
+
                 return (T)Parse(known, bytes);
             });
     }
@@ -39,6 +44,27 @@ internal static class MessageMarshaller
     {
         var known = parser.WithDiscardUnknownFields(true);
         return Marshallers.Create(generated.ContextualSerializer, context => (T)Parse(known, context.PayloadAsReadOnlySequence()));
+    }
+
+    private static void Check(Action<ReadOnlyMemory<byte>> check, in ReadOnlySequence<byte> bytes)
+    {
+        if (bytes.IsSingleSegment)
+        {
+            check(bytes.First);
+            return;
+        }
+
+        var length = (int)bytes.Length;
+        var copy = PooledArrays.Rent(length);
+        try
+        {
+            bytes.CopyTo(copy);
+            check(copy.AsMemory(0, length));
+        }
+        finally
+        {
+            PooledArrays.Return(copy);
+        }
     }
 
     /// <summary>Parses a message. If its computed size differs from the input's, also checks the input for invalid wire types.</summary>

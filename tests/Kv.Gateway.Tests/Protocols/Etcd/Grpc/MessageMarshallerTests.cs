@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.IO.Pipelines;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -24,6 +25,27 @@ public sealed class MessageMarshallerTests
             var read = MessageDecoder.Read(marshaller, new ReadOnlySequence<byte>(bytes), isStream: false);
             Assert.Equal(new RangeRequest { Limit = 7 }, read);
         }
+    }
+
+    [Theory]
+    [InlineData(10)]
+    [InlineData(5000)]
+    [InlineData(1_500_000)]
+    public async Task The_check_sees_exactly_the_bytes_of_a_request_that_arrives_in_parts(int valueBytes)
+    {
+        var value = new byte[valueBytes];
+        new Random(valueBytes).NextBytes(value);
+        var request = new PutRequest { Value = ByteString.CopyFrom(value) };
+        var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0, minimumSegmentSize: 4096));
+        await pipe.Writer.WriteAsync(request.ToByteArray(), TestContext.Current.CancellationToken);
+        var parts = (await pipe.Reader.ReadAsync(TestContext.Current.CancellationToken)).Buffer;
+        byte[] seen = [];
+
+        var read = MessageDecoder.Read(MessageMarshaller.Of(PutRequest.Parser, bytes => seen = bytes.ToArray()), parts, isStream: false);
+
+        Assert.Equal(valueBytes < 4096, parts.IsSingleSegment);
+        Assert.Equal(request.ToByteArray(), seen);
+        Assert.Equal(request, read);
     }
 
     [Theory]
