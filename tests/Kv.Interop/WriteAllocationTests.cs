@@ -2,7 +2,7 @@ using System.Globalization;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Interop.SmallMachines;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
@@ -26,11 +26,11 @@ public sealed class WriteAllocationTests
     public async Task A_watched_update_allocates_a_bounded_number_of_bytes()
     {
         await using var server = await KvServer.StartAsync();
-        using var channel = GrpcChannel.ForAddress(server.Url);
-        var kv = new KV.KVClient(channel);
+        using var client = new StoreClient(server);
+        var kv = client.Keys;
         await WriteRoundAsync(kv, round: 0);
-        using var first = await WatchAsync(channel);
-        using var second = await WatchAsync(channel);
+        using var first = await client.WatchAsync(prevKv: true);
+        using var second = await client.WatchAsync(prevKv: true);
 
         var bytesPerWrite = new List<double>();
         for (var round = 1; round <= Rounds; round++)
@@ -46,8 +46,6 @@ public sealed class WriteAllocationTests
         Assert.InRange(bytesPerWrite.Order().ElementAt(Rounds / 2), ValueBytes, MaxBytesPerWrite);
     }
 
-    private static ByteString KeyOf(int key) => ByteString.CopyFromUtf8($"/registry/leases/kube-node-lease/node-{key}");
-
     private static ByteString ValueOf(int key, int round) => ByteString.CopyFromUtf8($"{key} {round}".PadRight(ValueBytes, '.'));
 
     private static async Task<double> ReadAllocatedAsync(KvServer server)
@@ -58,15 +56,6 @@ public sealed class WriteAllocationTests
         return double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
     }
 
-    private static async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> WatchAsync(GrpcChannel channel)
-    {
-        var call = new Watch.WatchClient(channel).Watch(cancellationToken: Cancel);
-        var all = new WatchCreateRequest { Key = ByteString.CopyFromUtf8("/"), RangeEnd = ByteString.CopyFromUtf8("0"), PrevKv = true };
-        await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = all }, Cancel);
-        Assert.True(await call.ResponseStream.MoveNext(Cancel) && call.ResponseStream.Current.Created);
-        return call;
-    }
-
     private static async Task ReadRoundAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch, int round)
     {
         for (var key = 0; key < Keys;)
@@ -74,7 +63,7 @@ public sealed class WriteAllocationTests
             Assert.True(await watch.ResponseStream.MoveNext(Cancel));
             foreach (var change in watch.ResponseStream.Current.Events)
             {
-                Assert.Equal((KeyOf(key), ValueOf(key, round), ValueOf(key, round - 1)), (change.Kv.Key, change.Kv.Value, change.PrevKv.Value));
+                Assert.Equal((StoreClient.Key(key), ValueOf(key, round), ValueOf(key, round - 1)), (change.Kv.Key, change.Kv.Value, change.PrevKv.Value));
                 key++;
             }
         }
@@ -84,11 +73,12 @@ public sealed class WriteAllocationTests
     {
         for (var key = 0; key < Keys; key++)
         {
+            var name = StoreClient.Key(key);
             var request = new TxnRequest
             {
-                Compare = { new Compare { Key = KeyOf(key), Target = Compare.Types.CompareTarget.Mod, ModRevision = _revisions[key] } },
-                Success = { new RequestOp { RequestPut = new PutRequest { Key = KeyOf(key), Value = ValueOf(key, round) } } },
-                Failure = { new RequestOp { RequestRange = new RangeRequest { Key = KeyOf(key) } } },
+                Compare = { new Compare { Key = name, Target = Compare.Types.CompareTarget.Mod, ModRevision = _revisions[key] } },
+                Success = { new RequestOp { RequestPut = new PutRequest { Key = name, Value = ValueOf(key, round) } } },
+                Failure = { new RequestOp { RequestRange = new RangeRequest { Key = name } } },
             };
             var response = await kv.TxnAsync(request, deadline: DateTime.UtcNow.AddMinutes(2), cancellationToken: Cancel);
             Assert.True(response.Succeeded);

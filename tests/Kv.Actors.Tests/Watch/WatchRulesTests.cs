@@ -193,6 +193,24 @@ public sealed class WatchRulesTests
         Assert.Equal(Enumerable.Repeat(isShared, watchers), events.Select(static response => response[0].Batch.IsShared));
     }
 
+    /// <summary>A few watchers read the history separately, so each has a batch of its own. Many are merged into one group.</summary>
+    [Theory]
+    [InlineData(8, 8, false)]
+    [InlineData(9, 1, true)]
+    public void Watchers_that_read_the_history_together_share_an_encoded_copy(int watchers, int batches, bool isShared)
+    {
+        var stream = new Harness(_store).Write("a=1");
+        for (var i = 0; i < watchers; i++)
+        {
+            stream.Create(Spec("a", start: 2));
+        }
+
+        var events = stream.ReadAll().Where(static response => response.Count > 0).Select(static response => response[0].Batch).ToList();
+
+        Assert.Equal(Enumerable.Repeat(isShared, watchers), events.Select(static batch => batch.IsShared));
+        Assert.Equal(batches, events.Distinct().Count());
+    }
+
     [Fact]
     public void An_invalid_watch_is_refused_with_the_exact_reason()
     {
