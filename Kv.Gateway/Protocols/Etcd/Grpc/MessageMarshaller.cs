@@ -2,7 +2,6 @@ using System.Buffers;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Apply;
-using Kv.Gateway.Http2;
 using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Grpc;
@@ -11,6 +10,9 @@ namespace Kv.Gateway.Grpc;
 /// <remarks>Unknown fields are skipped. The parser would keep them as objects fifty times their wire size, even for unauthenticated clients.</remarks>
 internal static class MessageMarshaller
 {
+    /// <summary>Larger arrays would stay in the pool after a burst, and keep their regions of the heap from being released.</summary>
+    private const int MaxPooledBytes = 64 * 1024;
+
     /// <summary>Creates the marshaller of a message type.</summary>
     /// <param name="check">Throws an <see cref="RpcException"/> for bytes that must not be parsed, and does not keep them; null accepts all.</param>
     public static Marshaller<T> Of<T>(MessageParser<T> parser, Action<ReadOnlyMemory<byte>>? check = null)
@@ -48,14 +50,14 @@ internal static class MessageMarshaller
 
     private static void Check(Action<ReadOnlyMemory<byte>> check, in ReadOnlySequence<byte> bytes)
     {
-        if (bytes.IsSingleSegment)
+        if (bytes.IsSingleSegment || bytes.Length > MaxPooledBytes)
         {
-            check(bytes.First);
+            check(bytes.IsSingleSegment ? bytes.First : LargeArrays.CopyOf(bytes));
             return;
         }
 
         var length = (int)bytes.Length;
-        var copy = PooledArrays.Rent(length);
+        var copy = Pool.Rent<byte>(length);
         try
         {
             bytes.CopyTo(copy);
@@ -63,7 +65,7 @@ internal static class MessageMarshaller
         }
         finally
         {
-            PooledArrays.Return(copy);
+            Pool.Return(copy);
         }
     }
 
