@@ -25,7 +25,7 @@ internal static class EtcdCompatibilityMetrics
         ["etcd_debugging_disk_backend_commit_rebalance_duration_seconds", "etcd_debugging_disk_backend_commit_spill_duration_seconds"];
 
     /// <summary>Registers the metrics; their values come from <paramref name="metrics"/> and the process.</summary>
-    public static void Register(MetricsRegistry registry, NodeMetrics metrics)
+    public static void Register(MetricsRegistry registry, NodeMetrics metrics, PauseLog pauses)
     {
         foreach (var name in _zeroGauges)
         {
@@ -43,7 +43,7 @@ internal static class EtcdCompatibilityMetrics
         }
 
         RegisterStore(registry, metrics);
-        RegisterRuntime(registry);
+        RegisterRuntime(registry, pauses);
     }
 
     private static void RegisterStore(MetricsRegistry registry, NodeMetrics metrics)
@@ -67,12 +67,11 @@ internal static class EtcdCompatibilityMetrics
         registry.GaugeFrom("etcd_debugging_store_watchers", "Total number of watchers.", () => metrics.Watchers.Value);
     }
 
-    private static void RegisterRuntime(MetricsRegistry registry)
+    private static void RegisterRuntime(MetricsRegistry registry, PauseLog pauses)
     {
         var version = $"dotnet{Environment.Version}";
         registry.Gauges("etcd_server_go_version", "Which runtime the server is running with.", "server_go_version").With(version).Set(1);
         registry.Gauges("go_info", "Information about the runtime.", "version").With(version).Set(1);
-        var pauses = PauseLog.OfProcess;
         registry.SummaryFrom("go_gc_duration_seconds", "Garbage collector pauses. The quantiles are those of the last 256.", () => Summarize(pauses));
         registry.GaugeFrom(
             "go_goroutines", "Number of thread pool threads plus queued work items.", static () => ThreadPool.ThreadCount + ThreadPool.PendingWorkItemCount);

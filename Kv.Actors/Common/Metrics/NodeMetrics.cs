@@ -1,3 +1,5 @@
+using Kv.Persistence.GarbageCollection;
+
 namespace Kv.Actors.Metrics;
 
 /// <summary>
@@ -500,9 +502,10 @@ public sealed class NodeMetrics
 
         CompactRevision.Set(-1);                                   // as in etcd: -1 until the first compaction
         MetricsProcess.Register(registry);
+        var pauses = PauseLog.OfProcess;                           // now, so that the first page has the pauses before it
         var parts = new Lazy<bool>(() =>
         {
-            EtcdCompatibilityMetrics.Register(registry, this);
+            EtcdCompatibilityMetrics.Register(registry, this, pauses);
             return true;
         });
         registry.BeforePage += () => _ = parts.Value;
