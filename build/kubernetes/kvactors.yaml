@@ -119,7 +119,7 @@ spec:
                 labelSelector: { matchLabels: { app.kubernetes.io/name: "kvactors" } }
       containers:
         - name: kvactors
-          image: "kvactors:0.4.0"
+          image: "kvactors:0.5.0"
           imagePullPolicy: IfNotPresent
           command:
             - kvactors

@@ -10,7 +10,7 @@ namespace Kv.Interop;
 [SystemTier(Suite.Packages)]
 public sealed partial class InstallTests : IDisposable
 {
-    private const string Version = "0.4.0", Next = "0.5.0";
+    private const string Version = "0.5.0", Next = "0.6.0";
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-install-").FullName;
 
     private static string Packaging => Path.Combine(KvServer.Repository(), "build", "packaging");
@@ -69,7 +69,7 @@ public sealed partial class InstallTests : IDisposable
             journalctl --unit kvactors | grep -o 'need kvactors 9.8.7 or later' | head -1
             """, files);
         Assert.Equal("OK\nOK\nafter-the-package\nbut-before-the-restart\ngreeting\nhello\nmember\nneed kvactors 9.8.7 or later\n", run.Succeeded());
-        Assert.Contains("kvactors: version 0.4.0 keeps running until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
+        Assert.Contains("kvactors: version 0.5.0 keeps running until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
     }
 
     [InteropFact("lintian", "systemd-analyze", "dpkg-deb", "python3")]

@@ -48,7 +48,7 @@ public sealed class PackageTests : IDisposable
                 cd '{{_folder}}'
                 pack() { dotnet pack "{{repository}}/$1" --no-build -c {{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}} \
                   -o release/nuget -v q "${@:2}" >&2; }
-                pack Kv.Gateway -p:KvTool=true -p:Version=0.4.0
+                pack Kv.Gateway -p:KvTool=true -p:Version=0.5.0
                 pack clients/Kv.Client -p:Version=99.0.0
                 cp -r app other
                 cd release
@@ -84,7 +84,7 @@ public sealed class PackageTests : IDisposable
             },
             limit: TimeSpan.FromMinutes(8));
         Assert.True(run.ExitCode == 0, $"{run.Output}\n{run.Error}");
-        Assert.Contains("'kvactors' (version '0.4.0') was successfully installed", run.Output, StringComparison.Ordinal);
+        Assert.Contains("'kvactors' (version '0.5.0') was successfully installed", run.Output, StringComparison.Ordinal);
         Assert.Contains("OK\nhello\n", run.Output, StringComparison.Ordinal);
         Assert.Contains("Kv.Client.csproj` added to the project", run.Output, StringComparison.Ordinal);
     }
