@@ -98,7 +98,7 @@ public interface IDiskFile : IDisposable
     /// <summary>Asks the system to drop the file's synced content from its cache; a hint that changes no content.</summary>
     void DropCache();
 
-    /// <summary>Asks the system to start reading a part of the file into its cache; a hint that never fails.</summary>
+    /// <summary>Reads a part of the file into the system's cache, and waits for the disk. A failed read is left to <see cref="Read"/>.</summary>
     void Prefetch(long offset, int bytes)
     {
         // A disk without a cache ignores the hint.

@@ -388,6 +388,10 @@ public sealed class PhysicalDisk : IDisk
             {
                 _ = LinuxCalls.Advise(handle, offset + done, Math.Min(DefaultReadAheadBytes, bytes - done), WillNeed);
             }
+
+            // Waiting for the last byte keeps the disk's queue short. Otherwise the log's syncs wait behind all parts that a list asks for.
+            var end = Math.Min(offset + bytes, Length);
+            _ = LinuxCalls.ReadAt(handle, out _, 1, end - 1);
         }
 
         public void Allocate(long bytes)

@@ -17,6 +17,9 @@ internal static partial class LinuxCalls
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
 
+    [LibraryImport("libc", EntryPoint = "pread")]
+    public static partial nint ReadAt(SafeFileHandle file, out byte target, nuint bytes, long offset);
+
     [LibraryImport("libc", EntryPoint = "posix_fallocate")]
     public static partial int Preallocate(SafeFileHandle file, long offset, long length);
 

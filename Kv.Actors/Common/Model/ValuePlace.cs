@@ -62,7 +62,7 @@ internal abstract class ValueFile
     /// <summary>Whether the value of a version in this file is known to be lost. It reads nothing.</summary>
     internal virtual bool HasLost(KeyVersion version) => false;
 
-    /// <summary>Starts to read a part of the file into the page cache.</summary>
+    /// <summary>Reads a part of the file into the page cache.</summary>
     internal virtual void Prefetch(long offset, int bytes)
     {
         // Only a file on a disk has a cache.

@@ -7,7 +7,7 @@ internal static class ValuePrefetch
     /// <summary>Shorter lists are read value by value, like single keys.</summary>
     private const int MinValues = 8;
 
-    /// <summary>Starts the reads that <see cref="ListedBlocks"/> chooses. Call it before the values are read. O(versions).</summary>
+    /// <summary>Reads the blocks that <see cref="ListedBlocks"/> chooses, one at a time. Call it before the values are read. O(versions).</summary>
     public static void Begin(ReadOnlySpan<KeyVersion> versions)
     {
         if (versions.Length < MinValues || ChooseBlocks(versions) is not { } blocks)

@@ -261,7 +261,12 @@ internal ref struct TxnEvaluator(IKvReader state, ILeaseAttachments? leases, boo
 
         if (!request.KeysOnly && _answerBytes <= TxnResponseLimit.MaxEncodedBytes)         // a larger response is never sent
         {
-            VerifiedRange.PrepareValues(state, found.Kvs, request.Revision);
+            if (state is not MvccStore.WriteTxn)               // the node thread must not wait for the disk
+            {
+                ValuePrefetch.Begin(found.Kvs);
+            }
+
+            VerifiedRange.VerifyValues(state, found.Kvs, request.Revision);
         }
 
         op.ResponseRange = new RangeResponse { Header = new ResponseHeader { Revision = found.Revision }, Count = found.Count, More = found.More };

@@ -26,7 +26,9 @@ internal static class VerifiedRange
     {
         try
         {
-            PrepareValues(keys, keysOnly ? [] : range.Kvs, revision);
+            ReadOnlySpan<KeyVersion> versions = keysOnly ? [] : range.Kvs;
+            ValuePrefetch.Begin(versions);
+            VerifyValues(keys, versions, revision);
             return range;
         }
         catch (LostValueException)
@@ -35,11 +37,10 @@ internal static class VerifiedRange
         }
     }
 
-    /// <summary>Prefetches the values of a range that was read at a revision, and verifies those that can be lost.</summary>
+    /// <summary>Verifies those values of a range that can be lost. The range was read at a revision, or at 0 for the newest.</summary>
     /// <exception cref="LostValueException">A value is lost.</exception>
-    public static void PrepareValues(IKvReader keys, ReadOnlySpan<KeyVersion> versions, long revision)
+    public static void VerifyValues(IKvReader keys, ReadOnlySpan<KeyVersion> versions, long revision)
     {
-        ValuePrefetch.Begin(versions);
         if (revision > 0)
         {
             ReadSuperseded(keys, versions);

@@ -1,3 +1,4 @@
+using System.IO.MemoryMappedFiles;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Kv.Persistence.Io;
@@ -116,6 +117,35 @@ public sealed partial class PhysicalDiskTests : IDisposable
 
         Assert.Equal(content, File.ReadAllBytes(target));
     }
+
+    /// <summary>Otherwise a list queues gigabytes of reads, and the log's syncs wait behind them.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(LargeFile - 12_345)]
+    [OnlyOn(Systems.Linux)]
+    public void A_prefetch_returns_when_the_disk_has_read_the_part(long offset)
+    {
+        const int PartBytes = 1 << 20;
+        var (path, _) = Create(LargeFile);
+        using var mapping = MemoryMappedFile.CreateFromFile(File.OpenHandle(path, share: FileShare.ReadWrite), null, 0, MemoryMappedFileAccess.Read, default, false);
+        using var view = mapping.CreateViewAccessor(0, 0, MemoryMappedFileAccess.Read);
+        var lastPage = (Math.Min(offset + PartBytes, LargeFile) - 1) & -Environment.SystemPageSize;
+        var address = view.SafeMemoryMappedViewHandle.DangerousGetHandle() + (nint)lastPage;
+        using var file = PhysicalDisk.Instance.Open(path, DiskOpen.Read);
+        file.Sync();
+        for (var round = 0; round < 20; round++)
+        {
+            file.DropCache();
+
+            file.Prefetch(offset, PartBytes);
+
+            Assert.Equal(0, IsCached(address, 1, out var cached));
+            Assert.Equal(1, cached & 1);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "mincore")]
+    private static partial int IsCached(nint address, nuint bytes, out byte pages);
 
     [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Link(string existing, string added);

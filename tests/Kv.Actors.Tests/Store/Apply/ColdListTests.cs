@@ -1,6 +1,9 @@
+using Google.Protobuf;
 using Kv.Actors.Apply;
+using Kv.Actors.Lease;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Snapshots;
 using Kv.Persistence.Io;
 using Xunit;
@@ -12,6 +15,7 @@ public sealed class ColdListTests : IDisposable
 {
     private const int Keys = 10_000, ValueBytes = 3500, Blocks = ((Keys * ValueBytes) >> 20) + 1;
     private readonly ColdFile _file = new();
+    private readonly MvccStore _store = new();
     private readonly MvccRoot _root;
 
     public ColdListTests()
@@ -20,14 +24,13 @@ public sealed class ColdListTests : IDisposable
         var checksum = Crc32C.Compute(new byte[ValueBytes]);
         var order = Enumerable.Range(0, Keys).ToArray();
         new Random(1).Shuffle(order);
-        var store = new MvccStore();
-        store.BeginRestore();
+        _store.BeginRestore();
         for (var i = 0; i < Keys; i++)
         {
-            store.Restore(new KeyVersion(Key(order[i]), values.PlaceOf(i * ValueBytes, ValueBytes, checksum), new Revision(i + 2, 0), i + 2, 1, LeaseId.None));
+            _store.Restore(new KeyVersion(Key(order[i]), values.PlaceOf(i * ValueBytes, ValueBytes, checksum), new Revision(i + 2, 0), i + 2, 1, LeaseId.None));
         }
 
-        _root = store.EndRestore(compactRevision: -1);
+        _root = _store.EndRestore(compactRevision: -1);
     }
 
     public void Dispose() => _file.Dispose();
@@ -76,6 +79,20 @@ public sealed class ColdListTests : IDisposable
         }
 
         Assert.InRange(_file.CachedPages.Count, 1, 2 * 500);
+    }
+
+    /// <summary>The node thread applies a transaction, and must not wait for the disk.</summary>
+    [Fact]
+    public void Only_a_transaction_outside_the_log_reads_ahead()
+    {
+        var all = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) };
+        var request = new TxnRequest { Success = { new RequestOp { RequestRange = all } } };
+
+        Assert.True(new KvApplier(_store, new LeaseTable()).ApplyEncoded(request).Ok);
+        Assert.Empty(_file.Reads);
+
+        Assert.True(KvApplier.ReadTxnEncoded(_root, request).Ok);
+        Assert.Equal(Blocks, _file.Reads.Count);
     }
 
     private static byte[] Key(int number) => [(byte)(number >> 8), (byte)number];
