@@ -127,7 +127,8 @@ public sealed partial class PhysicalDiskTests : IDisposable
     {
         const int PartBytes = 1 << 20;
         var (path, _) = Create(LargeFile);
-        using var mapping = MemoryMappedFile.CreateFromFile(File.OpenHandle(path, share: FileShare.ReadWrite), null, 0, MemoryMappedFileAccess.Read, default, false);
+        using var handle = File.OpenHandle(path, share: FileShare.ReadWrite);
+        using var mapping = MemoryMappedFile.CreateFromFile(handle, null, 0, MemoryMappedFileAccess.Read, HandleInheritability.None, leaveOpen: true);
         using var view = mapping.CreateViewAccessor(0, 0, MemoryMappedFileAccess.Read);
         var lastPage = (Math.Min(offset + PartBytes, LargeFile) - 1) & -Environment.SystemPageSize;
         var address = view.SafeMemoryMappedViewHandle.DangerousGetHandle() + (nint)lastPage;
