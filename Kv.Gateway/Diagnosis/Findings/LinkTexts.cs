@@ -45,7 +45,7 @@ internal static class LinkTexts
         LinkCause.Timeout => $"Check the firewall and the route to that peer port, and whether the process hangs. {WrongUrl}",
         LinkCause.Refused => $"Check that --listen-peer-urls of the called member covers that address, and that no firewall rejects the port. {WrongUrl}",
         LinkCause.Dns => $"Check the DNS record, and the resolver of the calling member. {WrongUrl}",
-        LinkCause.Silent => "It may still be starting. If this persists, its log says why: it may have other data, or be unable to call back.",
+        LinkCause.Silent => "It may still be starting. If this persists, its log says why: it may have other data or none, or be unable to call back.",
         LinkCause.Closed => "The called member's log has the reason after \"rejected connection\". "
             + "Check the caller's peer certificate, that the URL and the listener agree on https, and any proxy between them.",
         LinkCause.Slow => LongerTimeouts,

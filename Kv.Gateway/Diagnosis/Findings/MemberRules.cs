@@ -28,7 +28,8 @@ internal static class MemberRules
 
         if (cluster.HasLeader && voters.Count > 1 && present <= MajorityOf(voters))
         {
-            var summary = $"{present} of {voters.Count} voters answer, so writes stop if another member fails.";
+            var effect = present < MajorityOf(voters) ? "writes may have stopped" : "writes stop if another member fails";
+            var summary = $"{present} of {voters.Count} voters answer, so {effect}.";
             var advice = missing.Count > 0 ? $"Restart no other member before {Words.List(missing)} can answer again." : "Add or promote a third voter.";
             yield return new Finding("no-spare-voter", Severity.Warning, summary, advice) { Value = present };
         }
@@ -77,6 +78,13 @@ internal static class MemberRules
             var elsewhere = down.Count >= majority ? "They may still be serving without this member, so ask them too, with --endpoints. " : "";
             return $"{names} cannot be reached, and {majority} of {voters.Count} members must be running. Start them, or repair the network. "
                 + $"{elsewhere}Only if their disks are lost for good, see 'kvactors recover --help'.";
+        }
+
+        var silent = voters.FindAll(voter => !IsRunning(voter, links) && links.Any(link => link.To == voter.Name && link.Cause == LinkCause.Silent));
+        if (silent.Count > 0)
+        {
+            return $"{Words.List(silent.Select(static voter => voter.Name))} may have started without data. Read the log there, which says what to do, "
+                + "and check that the volume is mounted. Keep the data of the other members.";
         }
 
         return links.Count > 0

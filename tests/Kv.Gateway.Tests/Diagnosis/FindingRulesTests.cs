@@ -173,6 +173,30 @@ public sealed partial class FindingRulesTests
         Assert.Equal(isNamed, findings.Exists(static finding => finding.Advice.Contains("recover", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("connection refused")]
+    public void A_silent_member_may_have_lost_its_data_so_the_advice_does_not_deny_a_loss(string errorOfThird)
+    {
+        var survivor = Calling("", 2) with { State = "follower" };
+        survivor.Health.BrokenLinks.Add(new LinkFigures { Peer = 3, Error = errorOfThird });
+
+        var finding = Assert.Single(FindingRules.Find(Of(survivor, Lost(2), Lost(3))), static finding => finding.Id == "no-leader");
+
+        Assert.DoesNotContain("No data is lost", finding.Advice, StringComparison.Ordinal);
+        Assert.Contains("may have started without data", finding.Advice, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Writes_may_have_stopped_if_only_a_minority_answers_before_the_leader_is_missed()
+    {
+        var paused = Of(Leader() with { Figures = null }, Follower(2) with { Figures = null }, Follower(3));
+
+        var finding = Assert.Single(FindingRules.Find(paused), static finding => finding.Id == "no-spare-voter");
+
+        Assert.Equal("1 of 3 voters answer, so writes may have stopped.", finding.Summary);
+    }
+
     [Fact]
     public void A_learner_that_is_down_may_be_removed()
     {
