@@ -31,7 +31,7 @@ internal sealed class KeyScan
             }
 
             var hasPast = history.TryPeek(out var next) && next.Key.AsSpan().SequenceEqual(current.Key);
-            scan.Add(hasPast ? history.Dequeue() : new Past(current.Key, 0, 0), current);
+            scan.Add(hasPast ? history.Dequeue() : new Past(current.Key, 0, 0, 0), current);
             return false;
         });
         foreach (var deleted in history)
@@ -73,7 +73,9 @@ internal sealed class KeyScan
             {
                 var known = keys.GetValueOrDefault(old.Key);
                 var versions = change.IsTombstone ? 2 * step : step;
-                keys[old.Key] = new Past(old.Key, known.Versions + versions, known.Bytes + (step * SizeOf(old)));
+                var isDeleted = change.IsTombstone && store.Versions(old.Key).FirstOrDefault()?.Revision == change.Revision;
+                var deletedKeys = isDeleted ? step : 0;
+                keys[old.Key] = new Past(old.Key, known.Versions + versions, known.Bytes + (step * SizeOf(old)), deletedKeys);
             }
         }
 
@@ -86,10 +88,12 @@ internal sealed class KeyScan
     {
         var quota = PersistenceKeys.AccountOf(past.Key) == SpaceAccount.Store ? _bytes : _events;
         quota.Add(past.Key, past.Bytes + SizeOf(current));
-        _memory.Add(past.Key, KeyBytes + past.Key.Length + (past.Versions * VersionBytes));
+        var keys = current is null ? past.DeletedKeys : 1;
+        _memory.Add(past.Key, (keys * (KeyBytes + past.Key.Length)) + (past.Versions * VersionBytes));
         _versions.Add(past.Key, past.Versions);
         _leased.Add(past.Key, current is null || current.Lease == LeaseId.None ? 0 : 1);
     }
 
-    private readonly record struct Past(byte[] Key, long Versions, long Bytes);
+    /// <param name="DeletedKeys">The deleted keys that this one stands for, if its last deletion is among the samples.</param>
+    private readonly record struct Past(byte[] Key, long Versions, long Bytes, long DeletedKeys);
 }
