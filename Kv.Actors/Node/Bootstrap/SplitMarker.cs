@@ -24,7 +24,8 @@ internal static class SplitMarker
             + $"To continue with the other side's data: {join}. "
             + $"To continue with this member's data instead: save the other side's (etcdctl snapshot save), "
             + "stop every member of the other side and move its member directory away, "
-            + $"then delete {PathIn(data)} and start {settings.Name} again, and add the others as new members";
+            + $"then delete {PathIn(data)} and start {settings.Name} again, and add the others as new members. "
+            + "If the side that you keep has no majority of its voters, run kvactors recover on one of its members before you add any";
     }
 
     /// <summary>Explains why data that was put back cannot simply start: clients and backups have seen a later lineage.</summary>

@@ -62,6 +62,7 @@ public sealed class SplitTests
         var end = (await cluster.EndOfAsync("c")).Reason;
         Assert.StartsWith("the cluster is split: c has data of lineage", end, StringComparison.Ordinal);
         Assert.Matches(@"member [ab] \(http://127\.0\.0\.1:\d+, id [0-9a-f]+\) has data of lineage [0-9a-f]{16} \(restored by an operator\)", end);
+        Assert.Contains("has no majority of its voters, run kvactors recover", end, StringComparison.Ordinal);
         Assert.Equal(end, await cluster.RefusalAsync("c", _names));
         await cluster.PutAsync("a", "k", "new");
 
