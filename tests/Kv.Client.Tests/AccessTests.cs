@@ -148,16 +148,17 @@ public sealed class AccessTests
         Assert.False(unsent.MayBeApplied);
 
         using var others = new Certificates();
-        foreach (var (options, text) in ((KvClientOptions, string)[])
-        [
-            (new() { CertificateAuthorityFile = others.AuthorityFile }, "x509: certificate signed by unknown authority"),
-            (new() { CertificateAuthorityFile = root.AuthorityFile }, "Does it require a client certificate, and does it trust the one in CertificateFile?"),
-            (new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = myKey },
-                "Does it require a client certificate, and does it trust the one in CertificateFile?"),
-            (new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = key }, "the private key does not match"),
-        ])
+        const string Rejected = "Does it require a client certificate, and does it trust the one in CertificateFile?";
+        await Task.WhenAll(
+            FailsAsync(new() { CertificateAuthorityFile = others.AuthorityFile }, "x509: certificate signed by unknown authority"),
+            FailsAsync(new() { CertificateAuthorityFile = root.AuthorityFile }, Rejected),
+            FailsAsync(new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = myKey }, Rejected),
+            FailsAsync(new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = key }, "the private key does not match"));
+
+        async Task FailsAsync(KvClientOptions options, string text)
         {
-            (options.Endpoints, options.Timeout) = ([server.Url], TimeSpan.FromSeconds(1));
+            options.Endpoints = [server.Url];
+            options.Timeout = TimeSpan.FromSeconds(10);
             await using var strict = new KvClient(options);
             Assert.Contains(text, (await Assert.ThrowsAsync<KvUnavailableException>(() => strict.GetAsync("tls"))).Message, StringComparison.Ordinal);
         }

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
@@ -27,6 +29,24 @@ public sealed class FailoverTests(SharedServers servers)
         var failure = await Assert.ThrowsAsync<KvUnavailableException>(() => kv.PutAsync("k", "v"));
         Assert.False(failure.MayBeApplied);
         Assert.Matches($"^Put had no answer within .* s from {address}: Connection refused", failure.Message);
+    }
+
+    [Fact]
+    public async Task When_the_last_attempt_times_out_the_error_also_names_the_failure_before_it()
+    {
+        const int Closed = 4;                                    // two attempts, and the probes of their scheme
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        await using var kv = new KvClient(new KvClientOptions { Endpoints = [$"{listener.LocalEndpoint}"], Timeout = TimeSpan.FromSeconds(10) });
+
+        var read = kv.GetAsync("k");
+        for (var i = 0; i < Closed; i++)
+        {
+            using var connection = await listener.AcceptSocketAsync().WaitAsync(TimeSpan.FromMinutes(1));
+        }
+
+        var failure = await Assert.ThrowsAsync<KvUnavailableException>(() => read);
+        Assert.Matches("no answer in time. An earlier attempt failed: .", failure.Message);
     }
 
     [Fact]

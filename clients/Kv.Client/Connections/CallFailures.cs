@@ -74,18 +74,26 @@ internal static class CallFailures
         || text.Contains("user name is empty", StringComparison.Ordinal);
 
     /// <summary>Creates the exception for a call that no member answered.</summary>
-    public static KvUnavailableException Unanswered(string method, TimeSpan timeout, IEnumerable<string> endpoints, bool mayBeApplied, RpcException cause)
+    /// <param name="earlier">The last failure that was not a timeout, if any. The last attempt may have had too little time to fail in that way.</param>
+    public static KvUnavailableException Unanswered(
+        string method, TimeSpan timeout, IEnumerable<string> endpoints, bool mayBeApplied, RpcException cause, RpcException? earlier)
     {
-        var reason = cause.Status.DebugException?.GetBaseException().Message ?? cause.Status.Detail;
-        if (cause.Status.DebugException is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError })
-        {
-            reason = $"{reason.TrimEnd('.')}. Does the server use TLS, and is its CA certificate in {nameof(KvClientOptions.CertificateAuthorityFile)}?";
-        }
-
+        var before = earlier is null || earlier == cause ? "" : $" An earlier attempt failed: {ReasonOf(earlier)}";
         var outcome = mayBeApplied ? " The change may still have been applied: read before you write again." : "";
         return new(
-            $"{method} had no answer within {timeout.TotalSeconds:0.###} s from {string.Join(", ", endpoints)}: "
-                + $"{reason}{(reason.EndsWith('?') || reason.EndsWith('.') ? "" : ".")}{outcome}", mayBeApplied, cause);
+            $"{method} had no answer within {timeout.TotalSeconds:0.###} s from {string.Join(", ", endpoints)}: {ReasonOf(cause)}{before}{outcome}",
+            mayBeApplied, cause);
+    }
+
+    private static string ReasonOf(RpcException failure)
+    {
+        var reason = failure.Status.DebugException?.GetBaseException().Message ?? failure.Status.Detail;
+        if (failure.Status.DebugException is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError })
+        {
+            return $"{reason.TrimEnd('.')}. Does the server use TLS, and is its CA certificate in {nameof(KvClientOptions.CertificateAuthorityFile)}?";
+        }
+
+        return reason.EndsWith('?') || reason.EndsWith('.') ? reason : $"{reason}.";
     }
 
     private static bool HasNotConnected(Exception? failure)

@@ -261,6 +261,7 @@ internal sealed class KvConnection : IDisposable
         var start = Clock.GetTimestamp();
         var (hasNewToken, mayBeApplied, releases, paused) = (false, false, 0, TimeSpan.Zero);
         var overloads = 0;
+        RpcException? lastError = null;
         for (var attempt = 1; ; attempt++)
         {
             ThrowIfClosed();
@@ -318,10 +319,11 @@ internal sealed class KvConnection : IDisposable
                     Leave(endpoint, start, failure);
                 }
 
+                lastError = failure.StatusCode == StatusCode.DeadlineExceeded ? lastError : failure;
                 mayBeApplied |= kind == CallFailure.Lost && !rpc.IsRepeatable;
                 if (mayBeApplied || Clock.GetElapsedTime(start) - paused + _shortest > _timeout || (failure != failed && _endpoints.Length == 1))
                 {
-                    throw CallFailures.Unanswered(rpc.Name, Clock.GetElapsedTime(start), _options.Describe(_endpoints), mayBeApplied, failure);
+                    throw CallFailures.Unanswered(rpc.Name, Clock.GetElapsedTime(start), _options.Describe(_endpoints), mayBeApplied, failure, lastError);
                 }
             }
 
