@@ -10,16 +10,17 @@ namespace Kv.Actors.Clustering;
 /// <remarks>Akka's own actors are not blocked, because they stop the others. System messages bypass the mailbox's queue.</remarks>
 internal sealed class FencedMailbox(Akka.Actor.Settings settings, Config config) : MailboxType(settings, config), IProducesMessageQueue<UnboundedMessageQueue>
 {
-    private bool _hasPlugin;
+    private bool _hasPlugins;
 
     /// <inheritdoc/>
     public override IMessageQueue Create(IActorRef owner, ActorSystem system)
     {
-        if (!_hasPlugin)
+        if (!_hasPlugins)
         {
-            // The first mailbox is the root guardian's, so the plugin is there before any other actor.
-            _hasPlugin = true;
+            // The first mailbox is the root guardian's, so the plugins are there before any other actor.
+            _hasPlugins = true;
             FencingPlugin.AddTo(system);
+            ReconnectPlugin.AddTo(system);
         }
 
         return FencedQueue.SetupFor(owner, system) is { } setup ? new FencedQueue(new UnboundedMessageQueue(), setup, owner) : new UnboundedMessageQueue();

@@ -16,7 +16,9 @@ internal sealed class StoreDowning(ActorSystem system, Cluster cluster) : IDowni
     {
         get
         {
-            FencingPlugin.AddTo(system);                       // in case the application has replaced the default mailbox
+            // In case the application has replaced the default mailbox.
+            FencingPlugin.AddTo(system);
+            ReconnectPlugin.AddTo(system);
             var setup = system.Settings.Setup.Get<MembershipPolicyActorSetup>().Value;
             return ActorProps.Of(() => new MembershipPolicyActor(cluster, setup)).WithDispatcher(MembershipPolicyActor.Dispatcher);
         }
