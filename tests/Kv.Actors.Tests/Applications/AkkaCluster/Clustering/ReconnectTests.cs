@@ -48,6 +48,7 @@ public sealed class ReconnectTests : IAsyncDisposable
         var paused = Start("paused");
         var (from, to) = sender == "awake" ? (awake, paused) : (paused, awake);
         await StopRemoteActorAsync(from, to);
+        await StopRemoteActorAsync(to, from);                  // acknowledges the first, which the sender then forgets
 
         await FailToReconnectAsync(awake, paused);
         paused.Streams.Heal();
