@@ -25,7 +25,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: .ci/run ${{ matrix.stage }}
 
   portable:
@@ -40,10 +40,10 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet test KvActors.sln
 
-  # The native program as a release links it, on each processor. KvRelease=false: a new runtime stops only a release, as an advisory does.
+  # The native program as a release links it, on each processor.
   native:
     name: native (${{ matrix.architecture }})
     runs-on: ${{ matrix.system }}
@@ -58,11 +58,11 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - run: build/packaging/native ${{ matrix.architecture }} artifacts/native/program -p:KvRelease=false
+      - run: build/packaging/native ${{ matrix.architecture }} artifacts/native/program
       - run: dotnet test tests/Kv.Chaos -c Release -p:KvReadyToRun=false --filter A_cluster_heals_with_TLS
         env:
           KV_SERVER: ${{ github.workspace }}/artifacts/native/program/Kv.Gateway

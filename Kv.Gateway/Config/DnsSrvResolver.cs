@@ -41,7 +41,7 @@ internal sealed class DnsSrvResolver(IPEndPoint? server, DnsSearch? search = nul
 
         var four = await SearchAsync(host, QueryType.A).ConfigureAwait(false);
         var six = await SearchAsync(host, QueryType.AAAA).ConfigureAwait(false);
-        return [.. four.Concat(six).OfType<AddressRecord>().Select(static record => record.Address)];
+        return [.. four.Concat(six).OfType<DnsClient.Protocol.AddressRecord>().Select(static record => record.Address)];
     }
 
     /// <summary>Queries each expansion of a short name until one has records.</summary>

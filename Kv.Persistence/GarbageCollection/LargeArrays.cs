@@ -5,7 +5,7 @@ namespace Kv.Persistence.GarbageCollection;
 
 /// <summary>Allocates the arrays for large records and values, whose allocation must not fail while the heap has room.</summary>
 /// <remarks>
-/// Free regions count against the heap limit until they are returned to the operating system. The workstation collector of .NET 10 returns them only
+/// Free regions count against the heap limit until they are returned to the operating system. The workstation collector returns them only
 /// gradually, even before it throws <see cref="OutOfMemoryException"/>. Many short-lived large arrays can so exhaust a small heap that is two thirds empty.
 /// </remarks>
 internal static class LargeArrays

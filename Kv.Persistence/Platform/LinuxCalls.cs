@@ -8,9 +8,6 @@ namespace Kv.Persistence.Platform;
 [SupportedOSPlatform("linux")]
 internal static partial class LinuxCalls
 {
-    /// <summary>The folder with one entry for each thread of this process.</summary>
-    public const string Threads = "/proc/self/task";
-
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     public static partial int SyncData(SafeFileHandle file);
 
@@ -34,18 +31,6 @@ internal static partial class LinuxCalls
 
     [LibraryImport("libc", EntryPoint = "read")]
     public static partial nint Read(SafeFileHandle events, ref byte buffer, nint count);
-
-    [LibraryImport("libc", EntryPoint = "sched_getscheduler")]
-    public static partial int GetPolicy(int thread);
-
-    [LibraryImport("libc", EntryPoint = "sched_setscheduler")]
-    public static partial int SetPolicy(int thread, int policy, in int priority);
-
-    [LibraryImport("libc", EntryPoint = "sched_getaffinity")]
-    public static partial int GetProcessors(int thread, nint bytes, ref byte processors);
-
-    [LibraryImport("libc", EntryPoint = "sched_setaffinity")]
-    public static partial int SetProcessors(int thread, nint bytes, in byte processors);
 
     [LibraryImport("libc", EntryPoint = "setpriority")]
     public static partial int SetPriority(int which, int who, int priority);

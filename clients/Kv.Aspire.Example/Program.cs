@@ -3,7 +3,7 @@ var builder = DistributedApplication.CreateBuilder(args);
 var kv = builder.AddKvActors("kv");
 foreach (var (name, example) in new[] { ("billing-1", "election"), ("billing-2", "election"), ("greeter", "configuration"), ("deployer", "lock") })
 {
-    builder.AddProject<Projects.Kv_Client_Examples>(name).WithArgs(example, kv.Resource).WaitFor(kv);
+    builder.AddDotnetProject(name, "../Kv.Client.Examples/Kv.Client.Examples.csproj").WithArgs(example, kv.Resource).WaitFor(kv);
 }
 
 builder.Build().Run();

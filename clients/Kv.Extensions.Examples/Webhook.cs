@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Akka.Actor;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;

@@ -26,7 +26,6 @@ public partial class ClockAndRandomTests
         ["Kv.Persistence/Io/StorageExceptions.cs"] = (["File"], "a property of that name"),
         ["Kv.Persistence/Threading/BackgroundExecutor.cs"] =
             (["ThreadPool"], "the one place where pool tasks are started, so that a simulation can take it over"),
-        ["Kv.Persistence/GarbageCollection/FullCollection.cs"] = (["Thread"], "finds the collector's thread among those of the process"),
         ["Kv.Persistence/Threading/ThreadUsage.cs"] = (["Thread"], "an obsolete method that yields the processor"),
         ["Kv.Persistence/Threading/LowPriority.cs"] = (["Thread"], "yields the processor, which changes no result"),
         ["Kv.Persistence/Threading/KeptThreads.cs"] = (["Thread"], "the threads of long pieces of work, which the executor above hands out"),

@@ -27,9 +27,9 @@ public sealed class PackageTests(SharedServers servers)
             var files = package.Entries.Select(static entry => entry.FullName).ToList();
             using var readme = new StreamReader(package.GetEntry("README.md")!.Open());
             Assert.DoesNotMatch(@"\]\((?!#|https:)", await readme.ReadToEndAsync());
-            Assert.Contains($"lib/net10.0/{name}.dll", files);
-            Assert.Contains($"lib/net10.0/{name}.xml", files);
-            Assert.Contains(symbols.Entries, entry => entry.FullName == $"lib/net10.0/{name}.pdb");
+            Assert.Contains($"lib/net11.0/{name}.dll", files);
+            Assert.Contains($"lib/net11.0/{name}.xml", files);
+            Assert.Contains(symbols.Entries, entry => entry.FullName == $"lib/net11.0/{name}.pdb");
             using var description = new StreamReader(package.GetEntry($"{name}.nuspec")!.Open());
             var text = await description.ReadToEndAsync();
             Assert.False(name is "Kv.Client" or "Kv.Client.Akka" && text.Contains("Microsoft.AspNetCore.App", StringComparison.Ordinal));
@@ -71,7 +71,7 @@ public sealed class PackageTests(SharedServers servers)
                 """);
             await File.WriteAllTextAsync(Path.Combine(folder.FullName, "Stranger.csproj"), """
                 <Project Sdk="Microsoft.NET.Sdk">
-                  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework></PropertyGroup>
+                  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework></PropertyGroup>
                 </Project>
                 """);
             // Clears the variables that MSBuild passes to its child processes.

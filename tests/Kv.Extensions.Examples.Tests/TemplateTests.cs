@@ -50,7 +50,7 @@ public sealed class TemplateTests : IDisposable
 
         Prerequisites.Require("network-namespaces");
         var entryPoint = File.ReadLines(Path.Combine(shop, "Dockerfile")).Last().Split('"')[1];
-        await using var containers = new ContainerScenario(Path.Combine(shop, "App", "bin", "Debug", "net10.0", $"{entryPoint}.dll"), _folder.FullName);
+        await using var containers = new ContainerScenario(Path.Combine(shop, "App", "bin", "Debug", "net11.0", $"{entryPoint}.dll"), _folder.FullName);
         await containers.RunAsync();
     }
 
@@ -92,7 +92,7 @@ public sealed class TemplateTests : IDisposable
     private async Task AssertCartsSurviveARestartAsync(string app)
     {
         var (client, peer) = ($"http://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");
-        await File.AppendAllTextAsync(Path.Combine(app, "bin", "Debug", "net10.0", "member.conf"), $$"""
+        await File.AppendAllTextAsync(Path.Combine(app, "bin", "Debug", "net11.0", "member.conf"), $$"""
             kv.client { listen-urls = ["{{client}}"], advertise-urls = ["{{client}}"] }
             kv.peer { listen-urls = ["{{peer}}"], advertise-urls = ["{{peer}}"] }
             """);
@@ -105,7 +105,7 @@ public sealed class TemplateTests : IDisposable
         {
             var url = $"http://127.0.0.1:{FreePorts.Next()}";
             return RunAsync($"""
-                dotnet '{app}'/bin/Debug/net10.0/*.App.dll --Urls {url} {arguments} >&2 &
+                dotnet '{app}'/bin/Debug/net11.0/*.App.dll --Urls {url} {arguments} >&2 &
                 trap 'kill $!; wait' EXIT
                 curl -sf --retry 60 --retry-delay 1 --retry-connrefused -X PUT {url}/carts/anna/{item}
                 """);

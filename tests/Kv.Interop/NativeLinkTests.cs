@@ -27,7 +27,7 @@ public sealed partial class NativeLinkTests : IDisposable
     public async Task A_program_that_is_linked_against_the_sysroot_passes_the_check_and_runs_on_its_glibc()
     {
         var sysroot = await SysrootAsync();
-        (await PublishAsync($"-p:SysRoot={sysroot}", "-p:KvRelease=true", "-p:KvCheckedRuntime=99.0.0")).Succeeded();
+        (await PublishAsync($"-p:SysRoot={sysroot}")).Succeeded();
 
         (await PackagingAsync("glibc-symbols", Output)).Succeeded();
         var run = await Command.RunAsync($"{sysroot}/lib64/ld-2.28.so", ["--inhibit-cache", "--library-path", $"{sysroot}/lib64", $"{Output}/small"]);
@@ -83,29 +83,6 @@ public sealed partial class NativeLinkTests : IDisposable
         Assert.All(names, name => Assert.Contains($" {name}@@GLIBC_", exported.Succeeded(), StringComparison.Ordinal));
     }
 
-    [InteropFact("gcc")]
-    public async Task An_unchecked_runtime_stops_a_release_and_only_warns_otherwise()
-    {
-        var released = await PublishAsync("-p:KvCheckedRuntime=9.0.0", "-p:KvRelease=true");
-        Assert.Equal(1, released.ExitCode);
-        Assert.Matches("error : .* is newer than 9.0.0, .* linker option against long pauses", released.Output);
-
-        var published = await PublishAsync("-p:KvCheckedRuntime=9.0.0");
-        Assert.Matches("warning : .* is newer than 9.0.0, .* linker option against long pauses", published.Succeeded());
-        Assert.Equal("hello\n", (await Command.RunAsync($"{Output}/small", [])).Succeeded());
-    }
-
-    /// <summary>MSBuild says nothing if the target that adds the option is never run, for example because the SDK has renamed its own.</summary>
-    [InteropFact("gcc")]
-    public async Task A_release_does_not_link_without_the_option_against_long_pauses()
-    {
-        await File.WriteAllTextAsync($"{_folder}/Directory.Build.targets", """<Project><Target Name="KvLetBackgroundCollectionsYield" /></Project>""");
-
-        var released = await PublishAsync("-p:KvRelease=true");
-        Assert.Equal(1, released.ExitCode);
-        Assert.Contains("required symbol `__wrap_g_fSuspensionPending' not defined", released.Output, StringComparison.Ordinal);
-    }
-
     private static Task<CommandResult> PackagingAsync(string script, params string[] arguments) =>
         Command.RunAsync($"{_repository}/build/packaging/{script}", arguments);
 
@@ -131,7 +108,7 @@ public sealed partial class NativeLinkTests : IDisposable
               <Import Project="{_repository}/Kv.Gateway/Properties/PublishProfiles/native.pubxml" />
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <InvariantGlobalization>true</InvariantGlobalization>
                 <NuGetAudit>false</NuGetAudit>
               </PropertyGroup>

@@ -29,7 +29,7 @@ public sealed class PackageTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(settings, "NuGet.Config"), "<configuration><packageSources /></configuration>");
         await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(Path.Combine(_folder, "app")).FullName, "app.csproj"), """
             <Project Sdk="Microsoft.NET.Sdk">
-              <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+              <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
             </Project>
             """);
         await File.WriteAllTextAsync(Path.Combine(_folder, "app", "Program.cs"), $$"""
@@ -59,7 +59,7 @@ public sealed class PackageTests : IDisposable
                 {{client[1]}} >&2
                 dotnet build -v q >&2
                 for i in $(seq 100); do etcdctl put greeting hello 2> ../error && break; sleep 0.1; done
-                dotnet bin/Debug/net10.0/app.dll
+                dotnet bin/Debug/net11.0/app.dll
                 cd ../other
                 {{clone.Replace("URL", $"'{repository}'", StringComparison.Ordinal)}}
                 """],

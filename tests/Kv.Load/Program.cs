@@ -89,7 +89,8 @@ compare.SetAction(async (parsed, _) =>
     var program = parsed.GetValue(gateway)!;
     if (program != "etcd" && !File.Exists(program))
     {
-        await Console.Error.WriteLineAsync($"There is no {program}: build it with 'dotnet build -c Release Kv.Gateway', or name another with --gateway.");
+        await Console.Error.WriteLineAsync(
+            $"There is no {program}: build it with 'dotnet build -c Release Kv.Gateway', or name another with --gateway.", CancellationToken.None);
         return 2;
     }
 
@@ -103,14 +104,15 @@ compare.SetAction(async (parsed, _) =>
     if (chosen.FirstOrDefault(workload => !workload.Suits(plan.Members)) is { } other)
     {
         await Console.Error.WriteLineAsync(
-            plan.Members == 1 ? $"{other.Name} needs a cluster: say --members 3." : $"{other.Name} is for a server alone: leave --members out.");
+            plan.Members == 1 ? $"{other.Name} needs a cluster: say --members 3." : $"{other.Name} is for a server alone: leave --members out.",
+            CancellationToken.None);
         return 2;
     }
 
     var kinds = parsed.GetValue(security);
     if (chosen.FirstOrDefault(static workload => workload.OwnsProcess) is { } restarts && kinds.HasFlag(SecurityKinds.Users))
     {
-        await Console.Error.WriteLineAsync($"{restarts.Name} restarts the servers, which invalidates tokens: run it without users.");
+        await Console.Error.WriteLineAsync($"{restarts.Name} restarts the servers, which invalidates tokens: run it without users.", CancellationToken.None);
         return 2;
     }
 
@@ -137,13 +139,13 @@ run.SetAction(async (parsed, _) =>
 
     if (chosen.FirstOrDefault(static workload => workload.OwnsProcess) is { } owner)
     {
-        await Console.Error.WriteLineAsync($"{owner.Name} starts and kills the server itself; only 'compare' can run it.");
+        await Console.Error.WriteLineAsync($"{owner.Name} starts and kills the server itself; only 'compare' can run it.", CancellationToken.None);
         return 2;
     }
 
     if (await ResolveAsync(parsed.GetValue(endpoint)!) is not { } address)
     {
-        await Console.Error.WriteLineAsync($"{parsed.GetValue(endpoint)} is not a host:port that can be found.");
+        await Console.Error.WriteLineAsync($"{parsed.GetValue(endpoint)} is not a host:port that can be found.", CancellationToken.None);
         return 2;
     }
 
@@ -240,7 +242,7 @@ fill.SetAction(async (parsed, _) =>
 {
     if (await ResolveAsync(parsed.GetValue(endpoint)!) is not { } address)
     {
-        await Console.Error.WriteLineAsync($"{parsed.GetValue(endpoint)} is not a host:port that can be found.");
+        await Console.Error.WriteLineAsync($"{parsed.GetValue(endpoint)} is not a host:port that can be found.", CancellationToken.None);
         return 2;
     }
 
@@ -349,7 +351,7 @@ static string GatewayAssembly()
     {
         if (File.Exists(Path.Combine(folder.FullName, "KvActors.sln")))
         {
-            return Path.Combine(folder.FullName, "Kv.Gateway", "bin", "Release", "net10.0", "Kv.Gateway.dll");
+            return Path.Combine(folder.FullName, "Kv.Gateway", "bin", "Release", "net11.0", "Kv.Gateway.dll");
         }
     }
 

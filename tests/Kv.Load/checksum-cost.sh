@@ -4,8 +4,8 @@
 # KV_SERVER selects another Kv.Gateway.dll, and KV_LOAD another Kv.Load.dll.
 set -euo pipefail
 repository=$(cd "$(dirname "$0")/../.." && pwd)
-gateway=${KV_SERVER:-$repository/Kv.Gateway/bin/Release/net10.0/Kv.Gateway.dll}
-load=${KV_LOAD:-$repository/tests/Kv.Load/bin/Release/net10.0/Kv.Load.dll}
+gateway=${KV_SERVER:-$repository/Kv.Gateway/bin/Release/net11.0/Kv.Gateway.dll}
+load=${KV_LOAD:-$repository/tests/Kv.Load/bin/Release/net11.0/Kv.Load.dll}
 scratch=$(mktemp -d)
 members=()
 

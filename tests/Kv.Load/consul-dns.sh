@@ -44,7 +44,7 @@ consul agent -dev -bind 127.0.0.1 -client 127.0.0.1 -config-file "$folder/consul
 measure consul $!
 kill $! && wait $! 2>/dev/null || true
 
-server=${KV_SERVER:-Kv.Gateway/bin/Release/net10.0/Kv.Gateway.dll}
+server=${KV_SERVER:-Kv.Gateway/bin/Release/net11.0/Kv.Gateway.dll}
 host=dotnet
 [ "${server%.dll}" != "$server" ] || host=env
 $host "$server" --data-dir "$folder/data" --listen-client-urls http://127.0.0.1:18379 --advertise-client-urls http://127.0.0.1:18379 \

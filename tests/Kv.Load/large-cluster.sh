@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 keys=${1:-1000000} value_bytes=${2:-3072}
-server=("${KV_SERVER:-Kv.Gateway/bin/Release/net10.0/Kv.Gateway.dll}")
+server=("${KV_SERVER:-Kv.Gateway/bin/Release/net11.0/Kv.Gateway.dll}")
 [[ ${server[0]} != *.dll ]] || server=(dotnet "${server[0]}")
 folder=$(mktemp -d "${TMPDIR:-/tmp}/large-cluster.XXXXXX")
 trap 'kill -9 $(jobs -p) 2>/dev/null || true; wait 2>/dev/null || true; rm -rf "$folder"' EXIT

@@ -124,7 +124,7 @@ def check_under_memory_max(*tests: str) -> None:
     variables = {**os.environ, 'KV_SERVER': '/usr/local/bin/kvactors', 'KV_INTEROP': 'required', 'KV_EMULATED': 'true'}
     variables |= {'DOTNET_EnableWriteXorExecute': '0', 'DOTNET_TieredPGO': '0', 'DOTNET_ThreadPool_UnfairSemaphoreSpinLimit': '0'}
     for test in tests:
-        command = ['/repository/tests/Kv.Interop/bin/Release/net10.0/Kv.Interop', '-noColor', '-method', f'*{test}*']
+        command = ['/repository/tests/Kv.Interop/bin/Release/net11.0/Kv.Interop', '-noColor', '-method', f'*{test}*']
         output = subprocess.run(command, env=variables, check=False, stdout=subprocess.PIPE, text=True).stdout
         print(output)
         assert 'Total: 1, Errors: 0, Failed: 0, Skipped: 0' in output, test

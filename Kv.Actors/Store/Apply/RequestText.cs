@@ -134,7 +134,7 @@ public static class RequestText
                 continue;
             }
 
-            text.Append(rune.Value is '"' or '\\' ? "\\" : "").Append(rune.ToString());
+            text.Append(rune.Value is '"' or '\\' ? "\\" : "").Append(rune);
             rest = rest[length..];
         }
 

@@ -31,7 +31,7 @@ internal static class RevisionOrder
         }
     }
 
-    private static Span<T> KeysOf<T>(Span<KeyVersion> records, long lowest, int subBits)
+    private static Span<T> KeysOf<T>(ReadOnlySpan<KeyVersion> records, long lowest, int subBits)
         where T : struct, IBinaryInteger<T>
     {
         var keys = GC.AllocateUninitializedArray<T>(records.Length);

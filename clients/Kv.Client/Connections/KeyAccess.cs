@@ -36,7 +36,7 @@ internal sealed class KeyAccess(string markerPrefix)
             _ = Rune.IsControl(rune) || rune == Rune.ReplacementChar
                 || Rune.GetUnicodeCategory(rune) is UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator
                 ? text.Append(CultureInfo.InvariantCulture, $"\\u{rune.Value:x4}")
-                : text.Append(rune.ToString());
+                : text.Append(rune);
         }
 
         return text.Append('"').ToString();

@@ -21,7 +21,7 @@ internal sealed class TemplateRoutines(ReleaseFolder folder, string app, KvServe
     private static readonly HttpClient _http = new() { Timeout = Eventually.Limit };
 
     private readonly ConcurrentQueue<string> _log = new();
-    private readonly string _programs = Path.Combine(app, "bin", "Debug", "net10.0");
+    private readonly string _programs = Path.Combine(app, "bin", "Debug", "net11.0");
     private string _url = "";
 
     public async Task RunAsync()

@@ -45,7 +45,7 @@ public class KvLoggerActorTests
         }
 
         var lines = Encoding.UTF8.GetString(output.ToArray()).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(l => JsonDocument.Parse(l).RootElement)
+            .Select(l => JsonElement.Parse(l))
             .Where(l => l.GetProperty("actor").GetString() == "/user/talker")
             .ToList();
         Assert.All(lines, l => Assert.Matches(@"^KvLoggerActorTests\.cs:\d+$", l.GetProperty("caller").GetString()));
@@ -95,7 +95,7 @@ public class KvLoggerActorTests
         }
 
         var lines = Encoding.UTF8.GetString(output.ToArray()).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(l => JsonDocument.Parse(l).RootElement)
+            .Select(l => JsonElement.Parse(l))
             .Where(l => l.GetProperty("msg").GetString()!.Contains("akka.tcp://kv@", StringComparison.Ordinal))
             .Select(l => $"{l.GetProperty("level")} {l.GetProperty("msg")}")
             .ToList();

@@ -101,7 +101,7 @@ public class LogSinkTests
         });
         sink.Dispose();
         var ids = Encoding.UTF8.GetString(output.ToArray()).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(l => JsonDocument.Parse(l).RootElement.GetProperty("id").GetInt32()).ToHashSet();
+            .Select(l => JsonElement.Parse(l).GetProperty("id").GetInt32()).ToHashSet();
         Assert.Equal(4000, ids.Count);
     }
 

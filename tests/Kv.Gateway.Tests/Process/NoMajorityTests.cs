@@ -35,7 +35,7 @@ public sealed class NoMajorityTests
         Assert.Equal((0UL, "etcdserver: no leader"), (status.Leader, Assert.Single(status.Errors)));
         await server.LogHasAsync("connect: connection refused");
         await server.LogHasAsync("dial tcp: lookup none.invalid");
-        var lines = server.Log.Split('\n').Select(static line => JsonDocument.Parse(line).RootElement).ToList();
+        var lines = server.Log.Split('\n').Select(static line => JsonElement.Parse(line)).ToList();
         Assert.Contains(lines, static line => line.GetProperty("msg").GetString() == "timed out waiting for the ready notification");
         var unreachable = lines.First(static line => line.GetProperty("msg").GetString() == "prober detected unhealthy status");
         Assert.Matches("^[0-9a-f]{8,16}$", unreachable.GetProperty("remote-peer-id").GetString());

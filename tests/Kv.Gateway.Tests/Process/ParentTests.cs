@@ -153,7 +153,7 @@ public sealed class ParentTests : IDisposable
     public async Task On_a_terminal_that_a_program_reads_every_line_is_json()
     {
         var lines = await OnTerminalAsync($"exec {KvServer.Host} \"$@\"", "ready to serve client requests");
-        Assert.All(lines, static line => Assert.Equal(JsonValueKind.Object, JsonDocument.Parse(line).RootElement.ValueKind));
+        Assert.All(lines, static line => Assert.Equal(JsonValueKind.Object, JsonElement.Parse(line).ValueKind));
     }
 
     [Fact]
@@ -168,7 +168,7 @@ public sealed class ParentTests : IDisposable
     public async Task A_log_flag_overrides_interactive_output_even_with_its_default_value()
     {
         var lines = await OnTerminalAsync($"set -m; {KvServer.Host} \"$@\" --log-format=json; true", "ready to serve client requests");
-        Assert.All(lines, static line => Assert.Equal(JsonValueKind.Object, JsonDocument.Parse(line).RootElement.ValueKind));
+        Assert.All(lines, static line => Assert.Equal(JsonValueKind.Object, JsonElement.Parse(line).ValueKind));
     }
 
     [Theory]
@@ -179,7 +179,7 @@ public sealed class ParentTests : IDisposable
     {
         var result = await Command.RunAsync(KvServer.Host, [.. Flags(), flag]);
         Assert.Equal((1, ""), (result.ExitCode, result.Output));
-        var line = JsonDocument.Parse(result.Error).RootElement;
+        var line = JsonElement.Parse(result.Error);
         Assert.Equal("failed to verify flags", line.GetProperty("msg").GetString());
         Assert.Equal(error, line.GetProperty("error").GetString());
     }

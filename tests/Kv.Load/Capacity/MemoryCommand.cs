@@ -42,7 +42,7 @@ internal sealed class MemoryCommand(Option<string> gateway, Option<string[]> fla
     {
         if (Obstacle(parsed) is { } obstacle)
         {
-            await Console.Error.WriteLineAsync(obstacle);
+            await Console.Error.WriteLineAsync(obstacle, CancellationToken.None);
             return 2;
         }
 
@@ -51,13 +51,13 @@ internal sealed class MemoryCommand(Option<string> gateway, Option<string[]> fla
         var etcd = servers.Contains(Etcd) ? ServerKind.Etcd : null;
         if (etcd is not null && await Requirements.EtcdObstacleAsync() is { } missing)
         {
-            await Console.Error.WriteLineAsync(missing);
+            await Console.Error.WriteLineAsync(missing, CancellationToken.None);
             if (parsed.GetResult(_servers) is { Implicit: false })
             {
                 return 2;
             }
 
-            await Console.Error.WriteLineAsync("Measuring KvActors alone.");
+            await Console.Error.WriteLineAsync("Measuring KvActors alone.", CancellationToken.None);
             etcd = null;
         }
 

@@ -31,7 +31,7 @@ internal static class FiguresCommand
             var problem = parsed.GetValue(seconds) >= 0.1 ? await Requirements.ObstacleAsync(program, chosen) : "--seconds must be at least 0.1.";
             if (problem is not null)
             {
-                await Console.Error.WriteLineAsync(problem);
+                await Console.Error.WriteLineAsync(problem, CancellationToken.None);
                 return 2;
             }
 

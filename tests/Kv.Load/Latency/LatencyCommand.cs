@@ -30,7 +30,7 @@ internal static class LatencyCommand
                 ?? Missing(ours) ?? Missing(theirs) ?? SlowSyncs.Obstacle();
             if (problem is not null)
             {
-                await Console.Error.WriteLineAsync(problem);
+                await Console.Error.WriteLineAsync(problem, CancellationToken.None);
                 return 2;
             }
 

@@ -36,7 +36,7 @@ internal static class NodesCommand
                 parsed.GetValue(kill), parsed.GetValue(memory), Path.GetFullPath(parsed.GetRequiredValue(dataRoot)));
             if (FindProblem(plan, parsed.GetRequiredValue(sizes)) is { } problem)
             {
-                await Console.Error.WriteLineAsync(problem);
+                await Console.Error.WriteLineAsync(problem, CancellationToken.None);
                 return 2;
             }
 

@@ -111,7 +111,7 @@ public sealed partial class KvServer : IAsyncDisposable
     /// <summary>Path of the Kv.Gateway.dll that was built with the tests, whatever <c>KV_SERVER</c> says.</summary>
     public static string RuntimeAssembly()
     {
-        var here = new DirectoryInfo(AppContext.BaseDirectory);          // …/tests/Kv.Interop/bin/CONFIGURATION/net10.0/
+        var here = new DirectoryInfo(AppContext.BaseDirectory);          // …/tests/Kv.Interop/bin/CONFIGURATION/net11.0/
         return Path.Combine(Repository(), "Kv.Gateway", "bin", here.Parent!.Name, here.Name, "Kv.Gateway.dll");
     }
 

@@ -1,5 +1,4 @@
 using System.Collections;
-using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Kv.Testing.Network;

@@ -51,7 +51,8 @@ public sealed class DnsServerTests : IAsyncLifetime
         var named = await client.QueryAsync("named.service.consul", QueryType.A);
         Assert.Equal("shop.example.", Assert.Single(named.Answers.CnameRecords()).CanonicalName.Value);
 
-        static IEnumerable<string> Addresses(IEnumerable<AddressRecord> records) => records.Select(static record => $"{record.Address}").Order();
+        static IEnumerable<string> Addresses(IEnumerable<DnsClient.Protocol.AddressRecord> records) =>
+            records.Select(static record => $"{record.Address}").Order();
 
         static IEnumerable<int> Ports(IDnsQueryResponse response) => response.Answers.SrvRecords().Select(static record => (int)record.Port).Order();
     }
