@@ -70,6 +70,17 @@ internal sealed class S3Client : AmazonS3Client
     {
         base.CustomizeRuntimePipeline(pipeline);
         pipeline.AddHandlerAfter<Marshaller>(new DeleteChecksum());
+        pipeline.AddHandlerAfter<Marshaller>(new NoOperationId());
+    }
+
+    /// <summary>Removes the parameter <c>x-id</c>, which only repeats the operation's name. Google Cloud Storage and others refuse it.</summary>
+    private sealed class NoOperationId : PipelineHandler
+    {
+        public override Task<T> InvokeAsync<T>(IExecutionContext executionContext)
+        {
+            executionContext.RequestContext.Request.SubResources.Remove("x-id");
+            return base.InvokeAsync<T>(executionContext);
+        }
     }
 
     /// <summary>Gives a batch delete the Content-MD5 header, which every server accepts and older ones require, instead of the SDK's CRC-32.</summary>

@@ -19,6 +19,7 @@ internal static class BucketProtocol
         var query = QueryOf(call);
         BucketRequestKind? kind = (call.Method, key) switch
         {
+            _ when query["x-id"] is not null => null,          // AWS's SDKs add it, and some providers refuse it
             ("GET", "") when query["list-type"] == "2" => BucketRequestKind.List,
             ("POST", "") when call.Url.Query.StartsWith("?delete", StringComparison.Ordinal) => BucketRequestKind.DeleteMany,
             (_, "") => null,
