@@ -109,7 +109,7 @@ public sealed class FalseAlarmTests
     });
 
     /// <summary>Runs a test on three serving members and a spare machine, with the checker, and without clients or faults.</summary>
-    private static void InCluster(Action<SimWorld> test) => SimRun.OnThread(() =>
+    private static void InCluster(Action<SimWorld> test) => SimThread.Run(() =>
     {
         var random = new Prng(SimSeeds.First);
         var setup = SimSetup.Draw(SimSeeds.First, SimPlan.Copies, random) with { StrictReconfigCheck = false };

@@ -81,14 +81,9 @@ internal sealed class SimRun
     /// <param name="trace">Receives a readable line for each notable event; null for no trace.</param>
     /// <exception cref="ViolationException">A check failed. The message says how to replay the run.</exception>
     public static SimReport Run(ulong seed, SimPlan plan, Trace? trace = null) =>
-        OnThread(() => plan.Faults.HasFlag(FaultKinds.Recovery) ? RecoveryRun.Run(seed, plan, trace) : new SimRun(seed, plan.ForSeed(seed), trace).Run());
-
-    /// <summary>Runs a simulation on a <see cref="SimThread"/>, with Akka's default settings cached.</summary>
-    public static T OnThread<T>(Func<T> run)
-    {
-        ParsedOnce.Install();
-        return SimThread.Run(run);
-    }
+        SimThread.Run(() => plan.Faults.HasFlag(FaultKinds.Recovery)
+            ? RecoveryRun.Run(seed, plan, trace)
+            : new SimRun(seed, plan.ForSeed(seed), trace).Run());
 
     /// <summary>Returns the condition that members and watchers agree at one moment. A write that has timed out may be applied during the wait.</summary>
     public static Func<bool> WhenSettled(Func<bool> membersAgree, Func<long> revision, IEnumerable<long> watchedRevisions) =>

@@ -50,7 +50,7 @@ internal sealed class ConsulWorld : IHealthLog
     /// <param name="startsActors">False is a planted fault: no member runs the adapter's actors.</param>
     /// <param name="plan">The members and the kinds of faults; null for three members under crashes, partitions and pauses.</param>
     /// <exception cref="ViolationException">A check failed. The message starts with the seed.</exception>
-    public static T Run<T>(ulong seed, Func<ConsulWorld, T> scenario, bool startsActors = true, SimPlan? plan = null) => SimRun.OnThread(() =>
+    public static T Run<T>(ulong seed, Func<ConsulWorld, T> scenario, bool startsActors = true, SimPlan? plan = null) => SimThread.Run(() =>
     {
         var consul = new ConsulWorld(seed, plan ?? _threeMembers, startsActors);
         try

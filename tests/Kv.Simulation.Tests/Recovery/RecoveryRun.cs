@@ -39,7 +39,7 @@ internal sealed class RecoveryRun
         _deployment.OnExit = CheckExit;
     }
 
-    /// <summary>Runs a seed on the calling thread, which <see cref="SimRun.OnThread"/> must have started.</summary>
+    /// <summary>Runs a seed on the calling thread, which <see cref="SimThread.Run"/> must have started.</summary>
     /// <exception cref="ViolationException">A check failed. The message has the story of the run, and says how to replay it.</exception>
     public static SimReport Run(ulong seed, SimPlan plan, Trace? trace) => new RecoveryRun(seed, plan, trace).Run();
 
