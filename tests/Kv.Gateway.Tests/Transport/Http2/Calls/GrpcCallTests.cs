@@ -157,14 +157,15 @@ public sealed class GrpcCallTests
         using var packed = new MemoryStream();
         using (var gzip = new GZipStream(packed, CompressionLevel.Optimal, leaveOpen: true))
         {
-            gzip.Write(Enumerable.Repeat((byte)'a', 1000).ToArray());
+            // So short that the objects of the decoded request do not count.
+            gzip.Write(Enumerable.Repeat((byte)'a', 300).ToArray());
         }
 
         var frame = ServiceHost.Frame(packed.ToArray());
         frame[0] = 1;
         var transport = new Transport();
         Begin(transport, method).Receive(new ReadOnlySequence<byte>(frame), isLast: true);
-        Assert.Equal((0, 1000), (transport.Left, transport.Held));
+        Assert.Equal((0, 300), (transport.Left, transport.Held));
         _served.SetResult();
         Assert.Equal((StatusCode.OK, 1, 0), (transport.Status.StatusCode, transport.Left, transport.Held));
     }
