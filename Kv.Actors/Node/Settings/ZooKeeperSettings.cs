@@ -88,7 +88,7 @@ internal sealed record ZooKeeperSettings
     }
 
     private static bool IsDigest(string text) =>
-        text.Split(':') is [_, var hash] && Convert.TryFromBase64String(hash, new byte[20], out var bytes) && bytes == 20;
+        text.Split(':') is [_, var hash] && Base64Text.TryDecode(hash, new byte[20], out var bytes) && bytes == 20;
 
     private static IReadOnlyList<string> ReadWord(string word) => word switch
     {

@@ -216,6 +216,6 @@ internal static class AuthChanges
     private static ByteString HashIn(string base64)
     {
         var bytes = new byte[base64.Length];
-        return Convert.TryFromBase64String(base64, bytes, out var written) ? ByteString.CopyFrom(bytes, 0, written) : ByteString.Empty;
+        return Base64Text.TryDecode(base64, bytes, out var written) ? ByteString.CopyFrom(bytes, 0, written) : ByteString.Empty;
     }
 }

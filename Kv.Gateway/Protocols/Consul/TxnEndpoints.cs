@@ -130,14 +130,14 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
 
     private static byte[] ReadValue(string text)
     {
-        try
-        {
-            return Convert.FromBase64String(text);
-        }
-        catch (FormatException wrong)
+        var bytes = new byte[text.Length / 4 * 3];
+        if (!Base64Text.TryDecode(text, bytes, out var length))
         {
             var at = text.AsSpan().IndexOfAnyExcept(_base64);
-            throw new FormatException($"illegal base64 data at input byte {(at < 0 ? text.Length : at)}", wrong);
+            throw new FormatException($"illegal base64 data at input byte {(at < 0 ? text.Length : at)}");
         }
+
+        Array.Resize(ref bytes, length);
+        return bytes;
     }
 }

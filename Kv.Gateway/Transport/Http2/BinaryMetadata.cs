@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Kv.Actors.Model;
 
 namespace Kv.Gateway.Http2;
 
@@ -17,7 +18,7 @@ internal static class BinaryMetadata
         bytes = [];
         var padded = text.PadRight((text.Length + 3) & ~3, '=');
         var decoded = new byte[padded.Length];
-        if (BadDigit(text) >= 0 || !Convert.TryFromBase64String(padded, decoded, out var length))
+        if (BadDigit(text) >= 0 || !Base64Text.TryDecode(padded, decoded, out var length))
         {
             return false;
         }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using Kv.Actors.Model;
 using Kv.Persistence.Io;
 using static System.FormattableString;
 
@@ -96,7 +97,7 @@ internal sealed class BackupKeys
         }
 
         var key = new byte[KeyBytes];
-        var isBase64 = Convert.TryFromBase64String(word, key, out var bytes);
+        var isBase64 = Base64Text.TryDecode(word, key, out var bytes);
         return isBase64 && bytes == KeyBytes ? key : null;
     }
 

@@ -7,6 +7,7 @@ using System.Text.Unicode;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
+using Kv.Actors.Model;
 
 namespace Kv.Gateway.Json;
 
@@ -178,7 +179,7 @@ internal static class JsonMessageReader
         var missing = plain.EndsWith('=') ? 0 : (4 - plain.Length % 4) % 4;
         plain = missing == 0 ? plain : plain.PadRight(plain.Length + missing, '=');
         bytes = new byte[plain.Length / 4 * 3];
-        if (plain.AsSpan().ContainsAny(" \t") || !Convert.TryFromBase64String(plain, bytes, out var length))
+        if (plain.AsSpan().ContainsAny(" \t") || !Base64Text.TryDecode(plain, bytes, out var length))
         {
             return false;
         }
