@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text;
-using Kv.Actors.Model;
 
 namespace Kv.Gateway.Http2;
 
@@ -16,14 +15,15 @@ internal static class BinaryMetadata
     public static bool TryDecode(string text, out byte[] bytes)
     {
         bytes = [];
-        var padded = text.PadRight((text.Length + 3) & ~3, '=');
-        var decoded = new byte[padded.Length];
-        if (BadDigit(text) >= 0 || !Base64Text.TryDecode(padded, decoded, out var length))
+        if (BadDigit(text) >= 0)
         {
             return false;
         }
 
-        bytes = decoded[..length];
+        // Go ignores the unused bits of the last digit, which .NET refuses before padding. So the group is completed with zeros.
+        var digits = text.TrimEnd('=');
+        var wholeGroups = digits.PadRight((digits.Length + 3) & ~3, 'A');
+        bytes = Convert.FromBase64String(wholeGroups)[..(digits.Length * 3 / 4)];
         return true;
     }
 
