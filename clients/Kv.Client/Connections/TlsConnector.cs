@@ -43,6 +43,10 @@ internal sealed class TlsConnector(string host, KvClientOptions options)
         try
         {
             await secure.AuthenticateAsClientAsync(tls, cancellationToken).ConfigureAwait(false);
+
+            // Until the first byte arrives. The server's refusal may end any read or write.
+            _whyLeft = "the server closed the connection after the TLS handshake. Does it require a client certificate, "
+                + $"and does it trust the one in {nameof(KvClientOptions.CertificateFile)}?";
             return secure;
         }
         catch (Exception failed)
@@ -99,8 +103,6 @@ internal sealed class TlsConnector(string host, KvClientOptions options)
 
         private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)
         {
-            owner._whyLeft = $"the server closed the connection after the TLS handshake. Does it require a client certificate, "
-                + $"and does it trust the one in {nameof(KvClientOptions.CertificateFile)}?";
             var length = await base.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
             if (length > 0)
             {
