@@ -44,7 +44,10 @@ public sealed partial class TlsTests : IDisposable
     {
         await using var server = await StartAsync();
         var (cert, key) = _known.Make("node");
-        var printed = (await Command.RunAsync("node", [Script("client.js"), server.Endpoint, _known.AuthorityFile, cert, key])).Succeeded();
+
+        // Its gRPC library sends the host as the TLS server name, and Node.js refuses an IP address there.
+        var endpoint = server.Endpoint.Replace("127.0.0.1", "localhost", StringComparison.Ordinal);
+        var printed = (await Command.RunAsync("node", [Script("client.js"), endpoint, _known.AuthorityFile, cert, key])).Succeeded();
         Assert.EndsWith("status, snapshot\n", printed, StringComparison.Ordinal);
     }
 
