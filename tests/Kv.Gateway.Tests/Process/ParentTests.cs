@@ -137,6 +137,12 @@ public sealed class ParentTests : IDisposable
     [InlineData("0<&- 1>&- 2>&-")]
     public async Task Closed_descriptors_are_never_written_to(string closed)
     {
+        // The runtime of .NET 11 starts no program without standard input. The native program is tested without it.
+        if (KvServer.Assembly().EndsWith(".dll", StringComparison.Ordinal))
+        {
+            closed = closed.Replace("0<&-", "0</dev/null", StringComparison.Ordinal);
+        }
+
         var log = Path.Combine(_scratch, "log");
         var flags = Flags();
         var result = await Command.RunAsync("bash", ["-c",
