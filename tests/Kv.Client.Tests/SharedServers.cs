@@ -7,6 +7,7 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 /// <summary>One server of each kind for all tests that leave it running. Each test uses keys of its own.</summary>
+/// <remarks>A class that compacts the history gets servers of its own, with <see cref="IClassFixture{TFixture}"/>.</remarks>
 public sealed class SharedServers : IAsyncDisposable
 {
     private readonly Dictionary<ServerKind, Lazy<Task<KvServer>>> _servers =

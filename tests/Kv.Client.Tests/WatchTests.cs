@@ -4,7 +4,7 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 [SystemTier(Suite.Core)]
-public sealed class WatchTests(SharedServers servers)
+public sealed class WatchTests(SharedServers servers) : IClassFixture<SharedServers>
 {
     [Theory, EachServer]
     public async Task A_watch_reports_the_current_keys_and_then_each_change(ServerKind kind)

@@ -10,7 +10,7 @@ using Xunit;
 namespace Kv.Client.Tests.Akka;
 
 [SystemTier(Suite.Core)]
-public sealed class KvFlowTests(SharedServers servers) : IDisposable
+public sealed class KvFlowTests(SharedServers servers) : IClassFixture<SharedServers>, IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
     private readonly ActorSystem _system = ActorSystem.Create("flows", "akka.loglevel = OFF");
