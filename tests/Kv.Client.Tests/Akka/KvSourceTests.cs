@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Akka;
 
-/// <summary>Watches as sources. The class has its own servers, because other tests compact the history of the shared servers.</summary>
+/// <summary>Watches as sources. The class has its own servers, because it compacts the history.</summary>
 [SystemTier(Suite.Core)]
 public sealed class KvSourceTests(SharedServers servers) : IClassFixture<SharedServers>, IDisposable
 {
