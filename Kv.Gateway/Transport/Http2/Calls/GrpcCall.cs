@@ -200,6 +200,9 @@ internal abstract partial class GrpcCall : ServerCallContext
             case RpcException refusal:
                 End(refusal.Status);
                 break;
+            case OperationCanceledException when Transport.IsClosed:
+                Finish(StatusCode.Cancelled);                  // an evicted client resumes a watch after a lost connection, but not after a status
+                break;
             case OperationCanceledException when _isAborted:
                 End(new Status(StatusCode.Cancelled, "context canceled"));
                 break;

@@ -103,6 +103,9 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     public bool IsBehind => Connection.Memory.IsBehind;
 
     /// <inheritdoc/>
+    public bool IsClosed => IsOutputOver || Connection.Memory.IsEvicted;
+
+    /// <inheritdoc/>
     public void Hold(long bytes) => Connection.Memory.Hold(bytes, HeldFor.Request);
 
     /// <inheritdoc/>

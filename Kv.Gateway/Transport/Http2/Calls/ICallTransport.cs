@@ -34,6 +34,9 @@ internal interface ICallTransport : ICallClient
     /// <summary>Whether memory is short and this client holds much of it, so that further responses must wait.</summary>
     bool IsBehind { get; }
 
+    /// <summary>Whether the client's stream is reset or its connection is closing. Writes are then cancelled, possibly before the call is aborted.</summary>
+    bool IsClosed => false;
+
     /// <summary>Accounts for memory held for the client; a negative number releases it.</summary>
     void Hold(long bytes);
 
