@@ -53,6 +53,11 @@ internal abstract partial record YamlNode(long Line)
             // YamlDotNet gives these errors no position, or that of the value before the tab.
             throw new YamlException(scanner.CurrentPosition, scanner.CurrentPosition, error.Message, error);
         }
+        catch (Exception error) when (error is InvalidOperationException or ArgumentException or OverflowException)
+        {
+            // YamlDotNet's scanner does not report these as syntax errors.
+            throw new YamlException(scanner.CurrentPosition, scanner.CurrentPosition, "invalid YAML up to this line, such as an unclosed bracket or a bad escape");
+        }
     }
 
     private static YamlNode Read(Parser parser, Dictionary<AnchorName, YamlNode> anchors)

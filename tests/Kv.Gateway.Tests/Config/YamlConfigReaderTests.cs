@@ -1,4 +1,5 @@
 using Kv.Gateway.Config;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Config;
@@ -124,6 +125,30 @@ public sealed class YamlConfigReaderTests
     [InlineData("name: a\nb:\n  c: '1'\n\tx: 2")]
     public void A_tab_in_the_indentation_is_reported_with_its_line(string yaml) =>
         Assert.Matches("c.yml, line 4: .* tab ", Configured.Refused("--config-file=c.yml", "", new() { ["c.yml"] = yaml }).Text);
+
+    [Fact]
+    public void An_unclosed_bracket_before_a_brace_is_reported_with_its_line()
+    {
+        var refused = Configured.Refused("--config-file=c.yml", "", new() { ["c.yml"] = "name: a\nlog-outputs: [stderr\ncors: {a\n" });
+        Assert.Matches("c.yml, line 3: .*bracket", refused.Text);
+    }
+
+    [Fact]
+    public void Random_text_is_read_or_refused_without_an_exception()
+    {
+        string[] pieces =
+        [
+            "name", "log-outputs", "discovery-config", "a", "0x", "1", "_", "e9", ": ", ":", "\n", "\n  ", "\r\n", " ", "\t", "- ", "? ", ",", "[", "]", "{", "}",
+            "\"", "'", "\\", "\\U", "\\x", "FFFFFFFF", "&a ", "*a", "<<", "!", "!!str ", "%", "%YAML ", "%TAG ", "#", "|", ">", "---", "...", "\0", "\uFEFF",
+        ];
+        foreach (var seed in TestSeeds.Of(20_000, 1_000_000))
+        {
+            var random = new Random(seed);
+            var yaml = string.Concat(random.GetItems(pieces, random.Next(1, 16)));
+            var failure = Record.Exception(() => YamlConfigReader.TryRead("c.yml", yaml, [], []));
+            Assert.True(failure is null, $"seed {seed}: {yaml}\n{failure}");
+        }
+    }
 
     [Theory]
     [InlineData(@"D:\etcd")]
