@@ -7,6 +7,7 @@ using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Tests.Logging;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -53,9 +54,10 @@ public sealed class Http2CallTests : IAsyncDisposable
 
     /// <summary>Go's client resumes a watch after a lost connection, but gives it up after the status UNKNOWN or CANCELLED.</summary>
     [Fact]
-    public void A_write_to_an_evicted_client_logs_no_error_and_sends_no_status()
+    public async Task A_write_to_an_evicted_client_logs_no_error_and_sends_no_status()
     {
         _connection.Memory.Evict();
+        await Eventually.HoldsAsync(() => _context.ConnectionClosed.IsCancellationRequested);
 
         RunService();
 
