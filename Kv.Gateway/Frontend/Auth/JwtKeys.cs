@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Gateway.Config;
+using Kv.Gateway.Tls.Chains;
 using Microsoft.IdentityModel.Tokens;
 using Org.BouncyCastle.Crypto.Parameters;
 using Org.BouncyCastle.Security;
@@ -144,5 +145,5 @@ internal sealed record JwtKeys(SecurityKey Check, SecurityKey? Sign, byte[] Enco
 
     private static byte[]? Bytes(string path) => path.Length == 0 ? null : File.ReadAllBytes(path);
 
-    private static string? Text(byte[]? bytes) => bytes is null ? null : System.Text.Encoding.UTF8.GetString(bytes);
+    private static string? Text(byte[]? bytes) => bytes is null ? null : Pem.ReadText(bytes);
 }

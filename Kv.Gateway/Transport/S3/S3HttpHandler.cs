@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Amazon.Runtime;
+using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.S3;
 
@@ -50,7 +51,8 @@ internal sealed class S3HttpHandler(HttpMessageHandler inner) : DelegatingHandle
         /// <inheritdoc/>
         public override HttpClient CreateHttpClient(IClientConfig clientConfig)
         {
-            var trust = ReadCaBundle();
+            var bundle = Environment.GetEnvironmentVariable("AWS_CA_BUNDLE");
+            var trust = string.IsNullOrEmpty(bundle) ? null : ReadCaBundle(bundle);
             var sockets = new SocketsHttpHandler
             {
                 AllowAutoRedirect = false,                                 // the SDK follows redirects, and signs again
@@ -63,17 +65,12 @@ internal sealed class S3HttpHandler(HttpMessageHandler inner) : DelegatingHandle
         }
 
         /// <summary>Reads the authorities in AWS_CA_BUNDLE, which the SDK applies only to its own HTTP client.</summary>
-        private static X509ChainPolicy? ReadCaBundle()
+        internal static X509ChainPolicy ReadCaBundle(string path)
         {
-            if (Environment.GetEnvironmentVariable("AWS_CA_BUNDLE") is not { Length: > 0 } path)
-            {
-                return null;
-            }
-
             var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
             try
             {
-                policy.CustomTrustStore.ImportFromPemFile(path);
+                policy.CustomTrustStore.ImportFromPem(Pem.ReadText(File.ReadAllBytes(path)));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
             {

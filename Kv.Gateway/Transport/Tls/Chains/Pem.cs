@@ -17,11 +17,17 @@ internal static class Pem
     /// <summary>Whether a file is DER rather than text. Every DER format read here begins with a SEQUENCE.</summary>
     public static bool IsBinary(ReadOnlySpan<byte> file) => file is [0x30, >= 0x80, ..];
 
+    /// <summary>Decodes a file as its byte order mark says, or else as UTF-8. The marks of files that were appended to it become line breaks.</summary>
+    public static string ReadText(byte[] file)
+    {
+        using var reader = new StreamReader(new MemoryStream(file), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
+        return reader.ReadToEnd().Replace('\uFEFF', '\n');
+    }
+
     /// <summary>The blocks of a file in their order.</summary>
     public static List<PemBlock> Read(byte[] file)
     {
-        using var reader = new StreamReader(new MemoryStream(file), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
-        var text = reader.ReadToEnd();
+        var text = ReadText(file);
         var blocks = new List<PemBlock>();
         for (var at = text.IndexOf(Begin, StringComparison.Ordinal); at >= 0; at = text.IndexOf(Begin, at, StringComparison.Ordinal))
         {

@@ -41,6 +41,24 @@ public sealed class JwtTokensTests : IDisposable
     }
 
     [Theory]
+    [InlineData("RS256", "utf-8")]
+    [InlineData("ES256", "utf-16")]
+    [InlineData("EdDSA", "utf-8")]
+    public void A_pem_key_may_have_a_byte_order_mark(string method, string encoding)
+    {
+        var (key, publicKey) = Keys(method);
+        var options = $"jwt,sign-method={method},priv-key={key},pub-key={publicKey}";
+        var token = New(options).Sign(_alice);
+
+        foreach (var file in (string[])[key, publicKey!])
+        {
+            File.WriteAllText(file, File.ReadAllText(file), Encoding.GetEncoding(encoding));
+        }
+
+        Assert.Equal(_alice, New(options).Find(token));
+    }
+
+    [Theory]
     [InlineData("", true, true)]
     [InlineData("\"nbf\":1797552060,", false, true)]
     [InlineData("\"nbf\":1797552000,\"exp\":1797552030.5,", true, false)]
