@@ -4,10 +4,14 @@ using Kv.Persistence.GarbageCollection;
 namespace Kv.Gateway.Http2;
 
 /// <summary>A FIFO queue of bytes in pooled arrays, optionally followed by data that is not encoded yet.</summary>
-internal sealed class DataQueue
+/// <param name="memory">The account that is charged for the queue; null if large items are never divided.</param>
+internal sealed class DataQueue(ResponseMemory? memory = null)
 {
     /// <summary>Bytes that are encoded at a time.</summary>
     private const int PartBytes = 64 * 1024;
+
+    /// <summary>A part of this size has a large item, such as a value, which is encoded into one array.</summary>
+    private const int LargePartBytes = 2 * PartBytes;
 
     [ThreadStatic]
     private static DataWriter? _encoder;
@@ -110,7 +114,14 @@ internal sealed class DataQueue
         {
             encoder.Begin(Math.Min(rest.Length, PartBytes));
             rest.WriteNext(encoder, PartBytes);
-            encoder.MoveTo(this);
+            if (encoder.Length >= LargePartBytes && memory?.IsPlentiful(encoder.Length) == false)
+            {
+                AddInSmallArrays(encoder);
+            }
+            else
+            {
+                encoder.MoveTo(this);
+            }
         }
         catch
         {
@@ -120,6 +131,23 @@ internal sealed class DataQueue
         }
 
         _rest = rest.Length > 0 ? rest : null;
+    }
+
+    /// <summary>Moves a writer's bytes into arrays that are freed one by one as the client reads them.</summary>
+    private void AddInSmallArrays(DataWriter encoder)
+    {
+        var copy = new DataWriter();
+        try
+        {
+            encoder.CopyTo(copy);
+            copy.MoveTo(this);
+        }
+        finally
+        {
+            copy.Clear();
+        }
+
+        encoder.Clear();
     }
 
     private void Drop()

@@ -252,7 +252,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
             return;
         }
 
-        data.MoveTo(stream.Waiting ??= new DataQueue());
+        data.MoveTo(stream.Waiting ??= new DataQueue(memory.All));
         Count(stream);
         if (memory.IsEvicted)
         {

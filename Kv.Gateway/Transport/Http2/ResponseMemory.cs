@@ -43,6 +43,9 @@ internal abstract class ResponseMemory
     /// <summary>Whether uncounted memory has used up the rest. Unread responses may hold it: they keep the keys that the store has dropped.</summary>
     public virtual bool IsExhausted => false;
 
+    /// <summary>Whether so little of the limit is used, even with these bytes, that saving memory is not worth a copy.</summary>
+    public bool IsPlentiful(long bytes) => Held + bytes < Limit / 8;
+
     /// <summary>Accounts for held bytes; a negative number releases them.</summary>
     public abstract void Hold(long bytes);
 

@@ -50,6 +50,28 @@ public sealed class FailedRentTests
     }
 
     [Fact]
+    public void A_queue_divides_a_large_item_into_small_arrays() => Assert.True(PoolCheck.FailEachRent(static () =>
+    {
+        var queue = new DataQueue(new FakeResponseMemory(static () => 0));
+        try
+        {
+            queue.Add(new LongMessage(_bytes.Length, items: 1, WriteWhole));
+            AssertSame(_bytes, TakeAll(queue));
+        }
+        finally
+        {
+            queue.Clear();
+        }
+
+        static int WriteWhole(IBufferWriter<byte> output, ref int from, int enough)
+        {
+            _bytes.CopyTo(output.GetSpan(_bytes.Length));
+            output.Advance(_bytes.Length);
+            return _bytes.Length;
+        }
+    }) > 5);
+
+    [Fact]
     public void A_queue_never_continues_a_message_after_a_lost_part() => Assert.True(PoolCheck.FailEachRent(static () =>
     {
         var queue = new DataQueue();

@@ -147,11 +147,16 @@ public sealed partial class Http2ConnectionTests
 
         public Exception? Failure { get; init; }
 
+        /// <summary>The size of the items, each of which is written into one array.</summary>
+        public int ItemBytes { get; init; }
+
         public void WriteNext(IBufferWriter<byte> output, int enough)
         {
             Threads.Enqueue(Environment.CurrentManagedThreadId);
-            var part = Failure is null ? Math.Min(enough, Length) : throw Failure;
-            output.Write(new byte[part]);
+            var wanted = Math.Max(enough, ItemBytes);
+            var part = Failure is null ? Math.Min(wanted, Length) : throw Failure;
+            output.GetSpan(part)[..part].Clear();
+            output.Advance(part);
             Length -= part;
         }
     }

@@ -134,6 +134,24 @@ public sealed partial class Http2ConnectionTests : IAsyncDisposable
         Assert.Equal("data 1 16384, data 3 16384, data 1 16384, data 3 16384", string.Join(", ", frames.Take(4)));
     }
 
+    [Theory]
+    [InlineData(5_000_000, 100_000, 250_000)]
+    [InlineData(50_000_000, 1_000_000, 1_100_000)]
+    public async Task The_sent_bytes_of_a_large_item_are_freed_unless_memory_is_plentiful(int memoryBytes, int leastHeld, int mostHeld)
+    {
+        const int ItemBytes = 1_000_000, WindowBytes = 900_000;
+        await using var server = new Http2ConnectionTests(unreadBytes: 0, memoryBytes);
+        server._application.HoldsData = true;
+        byte[] windows = [.. Frame(WindowUpdate, 0, 0, Number(ItemBytes)), .. Frame(Settings, 0, 0, [0, 4, .. Number(WindowBytes)])];
+        await server.SendAsync([.. _preface, .. windows, .. Request(1, 0)]);
+        await server._application.HoldsOne.Task.WaitAsync(ServiceHost.Patience);
+
+        server._application.Answer(new Zeros(ItemBytes) { ItemBytes = ItemBytes });
+
+        await server.UntilAsync($"data 1 {WindowBytes % FrameHead.MaxPayload}");
+        Assert.InRange(server._memory.Held, leastHeld, mostHeld);
+    }
+
     /// <summary>RFC 9113, sections 5.2.2 and 6.9.1.</summary>
     [Fact]
     public async Task A_client_can_send_more_only_as_its_data_is_consumed()
