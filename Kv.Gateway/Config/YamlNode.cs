@@ -56,7 +56,8 @@ internal abstract partial record YamlNode(long Line)
         catch (Exception error) when (error is InvalidOperationException or ArgumentException or OverflowException)
         {
             // YamlDotNet's scanner does not report these as syntax errors.
-            throw new YamlException(scanner.CurrentPosition, scanner.CurrentPosition, "invalid YAML up to this line, such as an unclosed bracket or a bad escape");
+            var position = scanner.CurrentPosition;
+            throw new YamlException(position, position, "invalid YAML up to this line, such as an unclosed bracket or a bad escape");
         }
     }
 

@@ -138,8 +138,9 @@ public sealed class YamlConfigReaderTests
     {
         string[] pieces =
         [
-            "name", "log-outputs", "discovery-config", "a", "0x", "1", "_", "e9", ": ", ":", "\n", "\n  ", "\r\n", " ", "\t", "- ", "? ", ",", "[", "]", "{", "}",
-            "\"", "'", "\\", "\\U", "\\x", "FFFFFFFF", "&a ", "*a", "<<", "!", "!!str ", "%", "%YAML ", "%TAG ", "#", "|", ">", "---", "...", "\0", "\uFEFF",
+            "name", "log-outputs", "discovery-config", "a", "0x", "1", "_", "e9", ": ", ":", "\n", "\n  ", "\r\n", " ", "\t", "- ", "? ", ",",
+            "[", "]", "{", "}", "\"", "'", "\\", "\\U", "\\x", "FFFFFFFF", "&a ", "*a", "<<", "!", "!!str ", "%", "%YAML ", "%TAG ",
+            "#", "|", ">", "---", "...", "\0", "\uFEFF",
         ];
         foreach (var seed in TestSeeds.Of(20_000, 1_000_000))
         {
