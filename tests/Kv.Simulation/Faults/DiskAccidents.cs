@@ -28,8 +28,8 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
     /// <summary>Data that disks have lost, in order.</summary>
     public IReadOnlyList<string> Log => _log;
 
-    /// <summary>Whether the rollback of a majority may go unreported: all members were rolled back, or one to an image that another cannot detect.</summary>
-    public bool MayLossBeHidden { get; private set; }
+    /// <summary>Whether all members were rolled back at once, so that none can know that anything is missing.</summary>
+    public bool HaveAllGoneBack { get; private set; }
 
     /// <summary>Whether a disk hangs or a member is paused, and will resume by itself.</summary>
     public bool IsHanging => _hanging > 0;
@@ -256,20 +256,12 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         }
 
         _mostWentBack = true;
-        var images = new List<(SimMachine Machine, Copied Copy)>();
+        HaveAllGoneBack = back.Count == world.Members.Count;
         foreach (var each in back)
         {
             End(each);
-            var copy = CopyOf(each)!;
-            if (GoBack(each, copy, "old disk, with others", _parts[0]))
-            {
-                images.Add((each, copy));
-            }
+            GoBack(each, CopyOf(each)!, "old disk, with others", _parts[0]);
         }
-
-        // An undetected image vouches for the other old disks, and may learn of its own rollback only after they have resumed.
-        var hasUndetectedImage = images.Exists(image => !IsKnownToBeOld(image.Machine, image.Copy));
-        MayLossBeHidden = back.Count == world.Members.Count || hasUndetectedImage;
 
         // The member that kept its data may be away until the others have found each other.
         if (random.NextBool(0.5))
@@ -282,8 +274,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
     /// An image is indistinguishable from the disk, and restored files keep their dates. An image that no member could detect is not restored: the
     /// only member that knew its later promises would have forgotten them, and the others would have to trust it, as after any power failure.
     /// </summary>
-    /// <returns>Whether an image was restored.</returns>
-    private bool GoBack(SimMachine machine, Copied copy, string what, string part)
+    private void GoBack(SimMachine machine, Copied copy, string what, string part)
     {
         var asFiles = random.NextBool(0.5) || (part.Length == 0 && !IsKnownToBeOld(machine, copy));
         if (asFiles && part.Length == 0)
@@ -297,7 +288,6 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         }
 
         Forgot(machine, part.Length == 0 ? copy.Kept : 0);
-        return !asFiles;
     }
 
     /// <summary>Writes a copy's files back as new files, or over the existing files.</summary>

@@ -154,8 +154,8 @@ internal sealed class FaultInjector
     /// <summary>Data that disks have lost and times that they hung, in order.</summary>
     public IReadOnlyList<string> Accidents => _accidents.Log;
 
-    /// <summary>Whether some member is sure to learn that a majority lost acknowledged writes.</summary>
-    public bool CanLossBeKnown => !_accidents.MayLossBeHidden;
+    /// <summary>Whether some member can know that a majority lost acknowledged writes.</summary>
+    public bool CanLossBeKnown => !_accidents.HaveAllGoneBack;
 
     /// <summary>Whether a member may have lost data, or has not yet confirmed that it has not.</summary>
     public bool IsUnsure(SimMachine machine) => _accidents.IsUnsure(machine);
