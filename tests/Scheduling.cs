@@ -3,4 +3,3 @@ using Kv.Testing.Scheduling;
 // Compiled into each test project by Directory.Build.targets.
 [assembly: Xunit.CollectionBehavior(typeof(SlotCollectionFactory))]
 [assembly: Xunit.TestCollectionOrderer(typeof(HeavyFirstOrderer))]
-[assembly: Xunit.v3.TestPipelineStartup(typeof(ResultDelivery))]
