@@ -42,6 +42,7 @@ internal sealed partial class RaftActor
     private void HandleHandshake(RaftMessage.Handshake handshake)
     {
         var wasInDoubt = _rollbackDetector.IsInDoubt;
+        var knewOfLoss = _rollbackDetector.WasRolledBackWithMajority;
         var notice = _rollbackDetector.Handle(_core, handshake, out var answer);
         if (answer is not null)
         {
@@ -57,6 +58,11 @@ internal sealed partial class RaftActor
                     : "member {0} is left out because its log contradicts this member's. It may have acknowledged writes that are missing here: "
                         + "save its data (kvactors --save-snapshot) before you replace it. Details: {1}",
                 Label(handshake.From), notice);
+        }
+
+        if (_rollbackDetector.WasRolledBackWithMajority && !knewOfLoss)
+        {
+            ReportLostWrites();
         }
 
         if (_rollbackDetector.HasLostData)
@@ -164,10 +170,7 @@ internal sealed partial class RaftActor
 
         if (isLossy)
         {
-            _log.Error(
-                "a majority of the members has lost acknowledged writes, because their data directories are old copies. "
-                + "The cluster continues with the data of the reachable members, and writes "
-                + "acknowledged since the copies were made may be gone: last entry {0}", _core.Log.LastIndex);
+            ReportLostWrites();
             return;
         }
 
@@ -179,6 +182,11 @@ internal sealed partial class RaftActor
         };
         _log.Warning("this member continues with a data directory that may be an old copy: {0}", reason);
     }
+
+    private void ReportLostWrites() => _log.Error(
+        "a majority of the members has lost acknowledged writes, because their data directories are old copies. "
+        + "The cluster continues with the data of the reachable members, and writes "
+        + "acknowledged since the copies were made may be gone: last entry {0}", _core.Log.LastIndex);
 
     /// <summary>Drops the messages of members that contradict this member's state. Such a message never stops the process.</summary>
     private void LeaveOutContradictingMembers()

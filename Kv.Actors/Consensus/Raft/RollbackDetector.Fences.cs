@@ -29,6 +29,17 @@ internal sealed partial class RollbackDetector
     private bool HasFence(ulong member) => AnswerOf(member) is { } answer
         && (answer.Number == 0 || (answer.AnswersIncarnation == record.Current.Value && FencesOf(answer).Contains((id, _fence))));
 
+    /// <summary>
+    /// Whether this member forms a majority with the voters whose fences it has taken since its disk was rolled back. The disk cannot have had a fence that
+    /// is later than a run that it lacks. This compares the clocks of two members, so it decides only what is logged.
+    /// </summary>
+    private bool HasMajorityOfFencesAfter(RaftCore core, ulong forgottenRun)
+    {
+        var voters = VotersOf(core);
+        var others = voters.Count(voter => _fences.GetValueOrDefault(voter) > forgottenRun);
+        return others > 0 && voters.Contains(id) && others + 1 > voters.Length / 2;
+    }
+
     private static IEnumerable<(ulong Member, ulong Fence)> FencesOf(RaftMessage.Handshake message) =>
         message.SavedFences.Chunk(2).Select(static pair => (pair[0], pair[^1]));
 

@@ -67,6 +67,12 @@ internal sealed partial class RollbackDetector(ulong id, IncarnationRecord recor
     /// </summary>
     public bool HasLostData { get; private set; }
 
+    /// <summary>
+    /// Whether this member has learned that it is an old copy only after it answered other old copies, which form a majority with it. They could not report
+    /// the loss, because this member seemed to remember its promises.
+    /// </summary>
+    public bool WasRolledBackWithMajority { get; private set; }
+
     /// <summary>The members whose messages are dropped, with the reason.</summary>
     public IEnumerable<KeyValuePair<ulong, string>> LeftOut =>
         _peers.Where(static peer => peer.Value.Conflict is not null).Select(static peer => KeyValuePair.Create(peer.Key, peer.Value.Conflict!));
@@ -237,6 +243,8 @@ internal sealed partial class RollbackDetector(ulong id, IncarnationRecord recor
             HasLostData = true;                                // not stored in the record, so that the next start detects it again if this one gets no further
             return null;
         }
+
+        WasRolledBackWithMajority |= forgotten.Count > 0 && HasMajorityOfFencesAfter(core, forgotten.Min());
 
         // Also while in doubt, so that these do not cause a new doubt afterwards.
         _incarnations = [.. _incarnations.Concat(forgotten).Order().TakeLast(IncarnationRecord.MaxIncarnations)];

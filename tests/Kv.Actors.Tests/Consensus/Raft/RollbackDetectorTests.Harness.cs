@@ -15,6 +15,13 @@ public sealed partial class RollbackDetectorTests
 
     private static IncarnationRecord Doubtful(ulong id) => IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = "it was copied" };
 
+    /// <summary>Returns member 2, which has recorded a run of another member.</summary>
+    private static Node WitnessOf(ulong member, ulong run)
+    {
+        var record = Incarnations(200);
+        return Member(2, evidence: record with { Peers = record.Peers.Add(member, [run]) });
+    }
+
     /// <summary>Delivers handshakes until none is left.</summary>
     /// <returns>How many there were.</returns>
     private static int ShakeHands(Node a, Node b)

@@ -247,6 +247,37 @@ public sealed partial class RollbackDetectorTests
     }
 
     /// <summary>Regression: the member that was away won an election with one uncommitted entry of a forgotten term, and overwrote new writes.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_image_that_has_answered_another_old_copy_reports_the_loss_when_it_is_detected(bool restarts)
+    {
+        var image = Member(1, evidence: Incarnations(100, 250));
+        var copy = Member(3, evidence: Doubtful(3));
+        ShakeHands(copy, image);
+        ShakeHands(copy, Member(2));
+        Assert.True(copy.Resumes(out var isLossy));
+        Assert.False(isLossy || image.Peers.WasRolledBackWithMajority);
+
+        if (restarts)
+        {
+            image = Member(1, evidence: image.Peers.Record(image.Core) with { Incarnations = [100, 250, 900] });
+        }
+
+        ShakeHands(image, WitnessOf(member: 1, run: 200));
+        Assert.True(image.Peers.WasRolledBackWithMajority);
+    }
+
+    [Fact]
+    public void An_image_reports_no_loss_for_a_member_that_was_in_doubt_before_the_image_was_taken()
+    {
+        var record = Incarnations(100, 250);
+        var image = Member(1, evidence: record with { Fences = record.Fences.Add(3, 150) });
+        ShakeHands(image, WitnessOf(member: 1, run: 200));
+        Assert.True(image.Peers.IsInDoubt);
+        Assert.False(image.Peers.WasRolledBackWithMajority);
+    }
+
     [Fact]
     public void A_member_that_was_away_gets_no_vote_for_an_entry_of_a_term_that_the_majority_has_forgotten()
     {
