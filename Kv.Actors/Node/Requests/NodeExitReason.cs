@@ -24,6 +24,7 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
         + "It may have acknowledged writes that they lack. "
         + $"Save it first: {RecoveryAdvice.Save(settings.DataDir, settings.WalDir)}. To continue with the others' data, replace this member: "
         + $"{StartMessages.Replace(settings, member.ToString())}. "
+        + "If the others do not know that id, remove the one that etcdctl member list shows for this member's peer URL, if any. "
         + $"To continue with this member's data, stop all members and run kvactors recover on each, with the saved file in --restore-from. Details: {reason}");
 
     /// <summary>The other members are connected to another process of this member.</summary>

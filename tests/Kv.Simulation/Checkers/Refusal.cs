@@ -9,6 +9,10 @@ internal static class Refusal
         error.Contains("may be gone", StringComparison.Ordinal) || error.Contains("history has diverged", StringComparison.Ordinal)
         || error.Contains("acknowledged writes that are missing here", StringComparison.Ordinal);
 
+    /// <summary>Whether a message says what to do if the other members have lost the entry that gave this member its id.</summary>
+    /// <param name="message">What it says.</param>
+    public static bool CoversForgottenId(string message) => message.Contains("etcdctl member list", StringComparison.Ordinal);
+
     /// <summary>Whether a message is one line that names the problem with the member's data and the commands that fix it.</summary>
     /// <param name="message">What it says.</param>
     public static bool IsClear(string message) =>

@@ -105,12 +105,18 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
             return;
         }
 
+        var hasForgottenId = HasForgottenId(machine);
         if (world.MemberOn(machine) is not { } member)
         {
+            if (hasForgottenId)
+            {
+                machine.Retire();                              // no member can tell it that it was removed
+            }
+
             MakeRoomForReplica(through, machine);
             Add(through, machine);
         }
-        else if (world.IsMember(machine))
+        else if (world.IsMember(machine) || hasForgottenId)
         {
             Ask(through, async node => await node.Membership.RemoveAsync(member.Id));
         }
@@ -154,6 +160,11 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
         _ended = true;
         FollowAll();
     }
+
+    /// <summary>Whether a machine's id is from entries that a majority has lost, and its error message says what to do about that.</summary>
+    private bool HasForgottenId(SimMachine machine) =>
+        machine is { IsUsed: true, IsLeftBehind: true, Self: { } id, Refusal: { } message }
+        && world.Members.Find(id) is null && !world.Members.WasRemoved(id) && Checkers.Refusal.CoversForgottenId(message);
 
     /// <summary>Promotes a plain learner, which may take the only place for a new replica.</summary>
     private void MakeRoomForReplica(SimMachine through, SimMachine machine)
