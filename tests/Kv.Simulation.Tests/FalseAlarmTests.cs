@@ -108,6 +108,56 @@ public sealed class FalseAlarmTests
         Assert.True(successor.Term < predecessor.Term);
     });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Entries_of_a_rolled_back_majority_are_lost_only_if_its_leader_commits(bool commits) => InCluster(world =>
+    {
+        var checker = world.Checker!;
+        var isLost = false;
+        checker.LostEnd = (_, _, _, _) => isLost = true;
+        var members = world.Used.ToList();
+        var old = members[1..];
+        var kept = checker.Committed;
+        var copies = old.ToDictionary(static machine => machine, static machine => machine.Disk.Copy($"/{machine.Name}"));
+        CommitWithNewLeader(world);
+
+        RollBack();
+        old.ForEach(static machine => machine.ComeBack());
+        Assert.True(world.RunUntil(() => old.Exists(Leads), _patience));
+        if (!commits)
+        {
+            RollBack();                                        // which also removes the leader's first entry
+            members.ForEach(static machine => machine.ComeBack());
+        }
+
+        Assert.True(world.RunUntil(() => old.TrueForAll(static machine => machine.IsServing), _patience));
+        Assert.Equal(commits, isLost);
+
+        void RollBack()
+        {
+            members.ForEach(static machine => machine.Leave());
+            foreach (var (machine, files) in copies)
+            {
+                machine.Disk.PutBack(files, $"/{machine.Name}", asFiles: true);
+                checker.Forgot(machine.Self!.Value.Value, kept);
+            }
+        }
+    });
+
+    private static bool Leads(SimMachine machine) => machine.Process?.Raft is { Role: Actors.Raft.Role.Leader };
+
+    /// <summary>Transfers leadership, and waits until all members have the new leader's first entry on disk.</summary>
+    private static void CommitWithNewLeader(SimWorld world)
+    {
+        var checker = world.Checker!;
+        var before = checker.Committed;
+        var leader = world.Used.Single(Leads).Process!;
+        var successor = world.Used.First(static machine => !Leads(machine)).Self!.Value;
+        leader.Queue(() => _ = leader.Node!.TransferLeaderAsync(successor, CancellationToken.None));
+        Assert.True(world.RunUntil(() => world.Used.All(machine => checker.HeldBy(machine.Process!.Raft!) > before), _patience));
+    }
+
     /// <summary>Runs a test on three serving members and a spare machine, with the checker, and without clients or faults.</summary>
     private static void InCluster(Action<SimWorld> test) => SimThread.Run(() =>
     {

@@ -26,6 +26,7 @@ internal sealed class InvariantChecker
     private ulong _scanned;
     private ulong _applied;                                    // the highest index that any member has applied
     private int _lostEnds;
+    private ulong? _contested;                                 // the commit index when a leader that lacked committed entries was last seen
     private ViolationException? _wrong;
     private readonly Dictionary<int, (SimProcess Process, StoreRoot Root)> _seen = [];
     private readonly Dictionary<(int Machine, ulong Member), ulong> _served = [];      // the highest index that any run has published
@@ -47,6 +48,9 @@ internal sealed class InvariantChecker
 
     /// <summary>Highest index seen committed anywhere.</summary>
     public ulong Committed => _raft.Committed;
+
+    /// <summary>Whether a leader lacks entries that a majority lost, and nothing was committed since. A member that has them may still win.</summary>
+    private bool IsEndContested => _contested == Committed;
 
     /// <summary>Returns an entry up to <see cref="Committed"/>.</summary>
     public Entry CommittedAt(ulong index) => _raft.CommittedAt(index);
@@ -119,7 +123,7 @@ internal sealed class InvariantChecker
                 return;
             }
 
-            _raft.HasLostEnd = _lostEnds > 0 && machine.World.Machines.Any(static each => each.IsLeftBehind);
+            _raft.HasLostEnd = IsEndContested || (_lostEnds > 0 && machine.World.Machines.Any(static each => each.IsLeftBehind));
             CheckRaft(core);
             _durability.Look(core);
             if (_loss.HasForgotten(core.Id) && HeldBy(core) >= Committed)
@@ -217,7 +221,10 @@ internal sealed class InvariantChecker
         }
     }
 
-    /// <summary>Checks Raft's rules. If a leader breaks them because a majority lost entries or votes, its log becomes the reference.</summary>
+    /// <summary>
+    /// Checks Raft's rules. If a leader breaks them because a majority lost entries or votes, its log becomes the reference. Lost entries are given up
+    /// only when it commits others in their place.
+    /// </summary>
     private void CheckRaft(RaftCore core)
     {
         try
@@ -227,8 +234,15 @@ internal sealed class InvariantChecker
         catch (RaftBugException)
         {
             var kept = LastCommittedIn(core.Log, core.Log.LastIndex);
-            if (core.Role != Role.Leader
-                || !(kept == Committed ? _loss.MayHaveVotedTwice(core.ConfState.Voters) : _loss.MayBeGone(kept + 1, core.ConfState.Voters)))
+            var isExplained = kept == Committed ? _loss.MayHaveVotedTwice(core.ConfState.Voters) : _loss.MayBeGone(kept + 1, core.ConfState.Voters);
+            var isUndecided = kept < Committed && core.Log.Committed <= kept;
+            if (isExplained && isUndecided && (core.Role == Role.Leader || IsEndContested))
+            {
+                _contested = Committed;
+                return;
+            }
+
+            if (core.Role != Role.Leader || !isExplained)
             {
                 throw;
             }
@@ -253,6 +267,7 @@ internal sealed class InvariantChecker
             }
         }
 
+        _contested = null;
         _raft.Forget(kept);
         _durability.Clear();
         (_scanned, _applied) = (Math.Min(_scanned, kept), Math.Min(_applied, kept));
