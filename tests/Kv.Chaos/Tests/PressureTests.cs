@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.V3Electionpb;
 using Kv.Chaos.Pressure;
 using Kv.Chaos.Pressure.Shapes;
 using Kv.Chaos.Pressure.Store;
@@ -27,6 +28,17 @@ public sealed class PressureTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Seeds))]
     public Task A_generated_load_ends_no_member(int seed) => RunAsync(PressurePlan.Draw(seed));
+
+    [Fact]
+    public void A_proclaimed_value_is_made_for_the_key_of_its_leader()
+    {
+        var templates = Enumerable.Range(1, 200).Select(static seed => new MessageTemplate(new Random(seed), StoreOf(fill: 0.1)));
+        var requests = templates.Select(static template => (ProclaimRequest)template.Draw(ProclaimRequest.Descriptor, room: 100_000).Next(Call.Sample()));
+        var stored = requests.Where(static request => request is { Leader: not null, Value.IsEmpty: false }).ToList();
+
+        Assert.NotEmpty(stored);
+        Assert.All(stored, static request => Assert.True(TestValues.Matches(request.Leader.Key.Span, request.Value.Span)));
+    }
 
     [Fact]
     public Task Writes_that_wait_for_stalled_disks_leave_room_to_delete_all_keys()

@@ -36,8 +36,12 @@ internal sealed class MessageTemplate(Random random, StorePlan store)
 
     private static Source<object> Box<T>(Source<T> source, Func<T, object> convert) => new(source.Description, call => convert(source.Next(call)));
 
-    private static ByteString KeyOf(IMessage message) =>
-        message.Descriptor.FindFieldByName("key")?.Accessor.GetValue(message) as ByteString ?? ByteString.Empty;
+    /// <summary>Returns the key under which a message's value is stored. A proclamation names it in its leader.</summary>
+    private static ByteString KeyOf(IMessage message)
+    {
+        var owner = message.Descriptor.FindFieldByName("leader")?.Accessor.GetValue(message) as IMessage ?? message;
+        return owner.Descriptor.FindFieldByName("key")?.Accessor.GetValue(owner) as ByteString ?? ByteString.Empty;
+    }
 
     /// <summary>Prefers the cases that create something.</summary>
     private FieldDescriptor DrawCase(OneofDescriptor oneof)
