@@ -246,7 +246,6 @@ public sealed partial class RollbackDetectorTests
         Assert.True(Votes(b.Core, term: b.Core.Term + 1, lastIndex: 12));
     }
 
-    /// <summary>Regression: the member that was away won an election with one uncommitted entry of a forgotten term, and overwrote new writes.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -278,6 +277,7 @@ public sealed partial class RollbackDetectorTests
         Assert.False(image.Peers.WasRolledBackWithMajority);
     }
 
+    /// <summary>Regression: the member that was away won an election with one uncommitted entry of a forgotten term, and overwrote new writes.</summary>
     [Fact]
     public void A_member_that_was_away_gets_no_vote_for_an_entry_of_a_term_that_the_majority_has_forgotten()
     {
