@@ -38,6 +38,9 @@ internal sealed class SegmentChecker(SimMachine machine)
         }
     }
 
+    /// <summary>The parts of a segment's name. Formatting thousands of names for each manifest would be slow.</summary>
+    private static (long Revision, int Records, uint Checksum) IdentityOf(SegmentInfo segment) => (segment.First.Main, segment.Records, segment.IndexChecksum);
+
     private void Stored(string temporary)
     {
         var world = machine.World;
@@ -55,7 +58,8 @@ internal sealed class SegmentChecker(SimMachine machine)
         }
 
         // New records follow all earlier ones, so a new segment that begins before the previous end replaces older segments.
-        if (_previous is [.., var last] && segments.Exists(each => each.First.CompareTo(last.Last) <= 0 && !_previous.Exists(old => old.Name == each.Name)))
+        var added = segments.ExceptBy(_previous.Select(IdentityOf), IdentityOf);
+        if (_previous is [.., var last] && added.Any(segment => segment.First.CompareTo(last.Last) <= 0))
         {
             world.Count(StorageEvents.Rewrite);
         }
@@ -73,16 +77,18 @@ internal sealed class SegmentChecker(SimMachine machine)
     {
         var (disk, directory) = (machine.Disk, StoredFiles.DirectoryOf(machine));
         var segments = StoredFiles.ParseManifest(manifest, disk.ReadAll(manifest));
-        var durable = disk.DurableFiles(directory).ToDictionary(static file => file.Name, static file => file.Bytes, StringComparer.Ordinal);
-        foreach (var segment in segments.Where(segment => !machine.DamagedFiles.Contains(segment.Name)))
+        foreach (var segment in segments)
         {
-            var path = $"{directory}/{segment.Name}";
-            var problem = !durable.TryGetValue(segment.Name, out var bytes) || !disk.FileExists(path) ? "has no durable name"
-                : bytes.Length != segment.Bytes || !bytes.Span.SequenceEqual(disk.ReadAll(path)) ? "has bytes that are not synced"
-                : null;
-            if (problem is not null)
+            var name = segment.Name;
+            var problem = disk.FindDurable(directory, name) switch
             {
-                Violation ??= new ViolationException($"{Rule}: n{machine.Number} renames {manifest}, and {segment.Name} {problem}");
+                null => "has no durable name",
+                var (durable, current) when durable.Length != segment.Bytes || !durable.Span.SequenceEqual(current.Span) => "has bytes that are not synced",
+                _ => null,
+            };
+            if (problem is not null && !machine.DamagedFiles.Contains(name))
+            {
+                Violation ??= new ViolationException($"{Rule}: n{machine.Number} renames {manifest}, and {name} {problem}");
             }
         }
 
