@@ -17,9 +17,9 @@ internal static class PlantedLeaseFaults
         new("a renewal does not wait for the leader's store", "clients' renewals at a leader only confirm its leadership",
             RenewsAfter(ConfirmLeadershipAsync, FaultKinds.Lag), 1) { Rule = Revived },
         new("a renewal does not confirm the leadership", "clients' renewals at a member that believes to lead only wait for its store",
-            RenewsAfter(WaitForStoreAsync, FaultKinds.Lag | FaultKinds.Network | FaultKinds.Time), 20) { Rule = Revived },
+            RenewsAfter(WaitForStoreAsync, FaultKinds.Lag | FaultKinds.Network | FaultKinds.Time), 24) { Rule = Revived },
         new("a renewal waits for unrelated entries", "clients' renewals at a leader wait for its whole log, and do not hold their lease meanwhile",
-            RenewsAfter(ReadAsync, FaultKinds.Lag), 10) { Rule = Clients.LeaseClient.WaitingRule },
+            RenewsAfter(ReadAsync, FaultKinds.Lag), 12) { Rule = Clients.LeaseClient.WaitingRule },
     ];
 
     /// <summary>A leader renews a lease that it knows after only one step. All other renewals take the product's path.</summary>

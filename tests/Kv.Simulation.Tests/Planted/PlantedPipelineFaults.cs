@@ -34,7 +34,7 @@ internal static class PlantedPipelineFaults
         new("the only voter ignores its learners", "clients' reads at a leader with learners and no other voter use its own state",
             ReadsOwnState(HasLearner), 5) { Rule = ReadChecker.Rule },
         new("the only voter reads before it has applied a removal", "clients' reads at a leader whose store still has another voter use its own state",
-            ReadsOwnState(static members => members.Count > 1 && !HasLearner(members)), 15) { Rule = ReadChecker.Rule },
+            ReadsOwnState(static members => members.Count > 1 && !HasLearner(members)), 19) { Rule = ReadChecker.Rule },
         new("a checkpoint is ahead of the log", "a journal that does not wait for entries that are committed already",
             Plan(3, static world => world.PlantedHocon = $"kv.persistence.journal.class = \"{typeof(SkipsWaitForCommitted).FullName}, Kv.Simulation\""), 9)
         { Rule = MajorityChecker.CheckpointRule },
