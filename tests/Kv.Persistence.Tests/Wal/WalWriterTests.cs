@@ -195,7 +195,7 @@ public sealed class WalWriterTests
             Assert.Equal(before + sizes.Length, disk.Syncs);
         }
 
-        Assert.Equal(payloads, WalFixture.Replay(disk, options));
+        WalFixture.AssertSame(payloads, WalFixture.Replay(disk, options), "after the writes");
     }
 
     [Fact]
