@@ -45,7 +45,7 @@ public sealed partial class SimDisk
 
                 var content = live.Content;
                 var count = (int)Math.Clamp(content.Length - offset, 0, buffer.Length);
-                content.AsSpan((int)Math.Min(offset, content.Length), count).CopyTo(buffer);
+                content.Span.Slice((int)Math.Min(offset, content.Length), count).CopyTo(buffer);
                 return count;
             }
         }

@@ -24,7 +24,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
     private readonly ManualResetEventSlim _answers = new(true);
     private int _generation;
     private long _filesMade;
-    private bool _crashed;
+    private volatile bool _crashed;
 
     /// <summary>The seed, for failure messages.</summary>
     public int Seed { get; } = seed;
@@ -81,16 +81,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
     public long Failures { get; private set; }
 
     /// <summary>Whether the machine crashed during an operation and has not yet been restarted by <see cref="Crash"/>.</summary>
-    public bool HasCrashed
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _crashed;
-            }
-        }
-    }
+    public bool HasCrashed => _crashed;
 
     /// <summary>Bytes in all files.</summary>
     public long UsedBytes
@@ -156,7 +147,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
     {
         lock (_lock)
         {
-            return [.. Find(path).Content];
+            return Find(path).Content.ToArray();
         }
     }
 
@@ -197,7 +188,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
                 [.. directories.Select(found => found[at.Length..])],
                 [.. directories.SelectMany(found =>
                     _directories[found].Names.Select(file =>
-                        new SimDiskCopy.File(found[at.Length..], file.Key, [.. file.Value.Content], file.Value.Born, file.Value.Dated)))]);
+                        new SimDiskCopy.File(found[at.Length..], file.Key, file.Value.Content.ToArray(), file.Value.Born, file.Value.Dated)))]);
         }
     }
 

@@ -11,10 +11,13 @@ internal sealed class SimFile(long born, long dated)
     /// <summary>Modification time, on the same counter as <see cref="Born"/>.</summary>
     public long Dated { get; set; } = dated;
 
-    private byte[] _durable = [];
+    // The arrays grow by doubling, so that appends do not copy the whole file. Their bytes beyond the length are zero.
+    private ArraySegment<byte> _content = ArraySegment<byte>.Empty;
+    private ArraySegment<byte> _durable = ArraySegment<byte>.Empty;
     private readonly List<(long Offset, byte[] Data)> _pending = [];
 
-    public byte[] Content { get; private set; } = [];
+    /// <summary>The bytes that a reader sees; valid until the next change.</summary>
+    public ReadOnlyMemory<byte> Content => _content;
 
     /// <summary>The synced bytes; valid until the next change.</summary>
     public ReadOnlyMemory<byte> Durable => _durable;
@@ -25,23 +28,21 @@ internal sealed class SimFile(long born, long dated)
     public void Replace(byte[] content)
     {
         _pending.Clear();
-        (_durable, Content, UnreadableAt) = ([.. content], [.. content], -1);
+        _durable = content.ToArray();
+        _content = content.ToArray();
+        UnreadableAt = -1;
     }
 
     public void Write(ReadOnlySpan<byte> data, long offset)
     {
-        Content = Apply(Content, data, offset);
+        _content = Apply(_content, data, offset);
         _pending.Add((offset, data.ToArray()));
     }
 
     public void SetLength(long bytes)
     {
-        var content = Content;
-        Array.Resize(ref content, (int)bytes);
-        Content = content;
-        var durable = _durable;
-        Array.Resize(ref durable, (int)bytes);   // like journaled metadata: the truncated bytes are lost with or without a sync
-        _durable = durable;
+        _content = Resize(_content, (int)bytes);
+        _durable = Resize(_durable, (int)bytes);   // like journaled metadata: the truncated bytes are lost with or without a sync
     }
 
     /// <summary>Makes the file durable. Copies only the writes since the last sync, so frequent syncs of a large file are cheap.</summary>
@@ -83,14 +84,29 @@ internal sealed class SimFile(long born, long dated)
         }
 
         _pending.Clear();
-        Content = [.. _durable];
+        _content = _durable.ToArray();
     }
 
-    private static byte[] Apply(byte[] content, ReadOnlySpan<byte> data, long offset)
+    private static ArraySegment<byte> Resize(ArraySegment<byte> content, int length)
     {
-        if (content.Length < offset + data.Length)
+        var array = content.Array!;
+        if (length < content.Count)
         {
-            Array.Resize(ref content, (int)offset + data.Length);
+            content.AsSpan(length).Clear();
+        }
+        else if (length > array.Length)
+        {
+            Array.Resize(ref array, Math.Max(length, 2 * array.Length));
+        }
+
+        return new ArraySegment<byte>(array, 0, length);
+    }
+
+    private static ArraySegment<byte> Apply(ArraySegment<byte> content, ReadOnlySpan<byte> data, long offset)
+    {
+        if (content.Count < offset + data.Length)
+        {
+            content = Resize(content, (int)offset + data.Length);
         }
 
         data.CopyTo(content.AsSpan((int)offset));
