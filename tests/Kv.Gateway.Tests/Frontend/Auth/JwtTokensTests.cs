@@ -17,9 +17,13 @@ namespace Kv.Gateway.Tests.Auth;
 public sealed class JwtTokensTests : IDisposable
 {
     private static readonly AuthCaller _alice = new("alice \"ü\"", 7);
+    /// <summary>Generating an RSA key is slow, so the tests share them. No test needs more than two.</summary>
+    private static readonly string[] _rsaKeys = [GenerateRsaKey(), GenerateRsaKey()];
+
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-jwt-").FullName;
     private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2026, 12, 18, 0, 0, 0, TimeSpan.Zero));
     private int _secrets;
+    private int _usedRsaKeys;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
@@ -173,6 +177,12 @@ public sealed class JwtTokensTests : IDisposable
 
     private static string Hmac(string signed, byte[] secret) => $"{signed}.{Encode(HMACSHA256.HashData(secret, Encoding.ASCII.GetBytes(signed)))}";
 
+    private static string GenerateRsaKey()
+    {
+        using var rsa = RSA.Create(2048);
+        return rsa.ExportRSAPrivateKeyPem();
+    }
+
     /// <summary>Creates key files for a signing method. A shared secret has no public key file.</summary>
     private (string Private, string? Public) Keys(string method)
     {
@@ -195,8 +205,9 @@ public sealed class JwtTokensTests : IDisposable
                     Store(PemEncoding.WriteString("PRIVATE KEY", PrivateKeyInfoFactory.CreatePrivateKeyInfo(pair.Private).GetEncoded())),
                     Store(PemEncoding.WriteString("PUBLIC KEY", SubjectPublicKeyInfoFactory.CreateSubjectPublicKeyInfo(pair.Public).GetEncoded())));
             default:
-                using (var rsa = RSA.Create(2048))
+                using (var rsa = RSA.Create())
                 {
+                    rsa.ImportFromPem(_rsaKeys[_usedRsaKeys++]);
                     return (
                         Store(method[0] == 'R' ? rsa.ExportRSAPrivateKeyPem() : rsa.ExportPkcs8PrivateKeyPem()),
                         Store(method[0] == 'R' ? rsa.ExportRSAPublicKeyPem() : rsa.ExportSubjectPublicKeyInfoPem()));
