@@ -155,8 +155,8 @@ public sealed class StreamConsumerTests : ConsumerSpec
         await Store.Auth.AddUserWithoutPasswordAsync("monitor");
         await Store.Auth.GrantRoleAsync("monitor", "monitor");
         await Store.Auth.EnableAsync();
-        await using var root = new KvClient(new KvClientOptions { Endpoints = [Url], User = "root", Password = "root" });
-        await using var shop = new KvClient(new KvClientOptions { Endpoints = [Url], User = "shop", Password = "shop" });
+        await using var root = new KvClient(new KvClientOptions { Endpoints = [Url], User = "root", Password = "root", Timeout = Eventually.Limit });
+        await using var shop = new KvClient(new KvClientOptions { Endpoints = [Url], User = "shop", Password = "shop", Timeout = Eventually.Limit });
 
         await root.CompactAsync(await root.PutAsync("other", ""));
         await root.PutAsync("in/b", "");
