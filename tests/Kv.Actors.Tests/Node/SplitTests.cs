@@ -3,6 +3,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing.Scheduling;
 using Microsoft.VisualBasic.FileIO;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
@@ -10,6 +11,7 @@ using static Kv.Actors.Tests.Apply.TestRequests;
 namespace Kv.Actors.Tests.Node;
 
 /// <summary>Tests that two histories with the same ids are never confused, and that a split ends.</summary>
+[Heavy]
 public sealed class SplitTests
 {
     private const string Managed = "kv.cluster.manage = on\nkv.peer.ping-interval = 200ms";

@@ -392,7 +392,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
             "--die-with-parent", "--cap-drop", "ALL", "--unshare-user", "--unshare-pid", "--as-pid-1", "--uid",
             $"{security["runAsUser"]}", "--gid", $"{security["runAsGroup"]}", "--clearenv",
             "--setenv", "PATH", "/usr/local/bin:/usr/bin:/bin", "--setenv", "DOTNET_EnableDiagnostics", "0",
-            "--setenv", "DOTNET_TC_CallCountThreshold", "1000",          // as in tests/hang.runsettings
+            "--setenv", "DOTNET_TC_CallCountThreshold", "400",           // as in tests/hang.runsettings
             "--setenv", "KUBERNETES_SERVICE_HOST", _kube.Url.Host, "--setenv", "KUBERNETES_SERVICE_PORT", _kube.Url.Port.ToString(CultureInfo.InvariantCulture),
             "--ro-bind", "/usr", "/usr", "--symlink", "usr/bin", "/bin", "--symlink", "usr/lib", "/lib",
             "--symlink", "usr/lib64", "/lib64", "--ro-bind", "/etc/ssl", "/etc/ssl",

@@ -12,12 +12,14 @@ using Kv.Actors.Tests.Apply;
 using Kv.Actors.Tests.Node;
 using Kv.Persistence.Io;
 using Kv.Testing;
+using Kv.Testing.Scheduling;
 using Xunit;
 using MemberListRequest = Kv.Actors.Protos.Raft.MemberListRequest;
 
 namespace Kv.Actors.Tests.Repair;
 
 /// <summary>Tests that a cluster readmits members that have lost their data or cannot use it, and no others.</summary>
+[Heavy]
 public sealed class RejoinTests
 {
     private static readonly string[] _names = ["a", "b", "c"];
