@@ -102,6 +102,11 @@ public sealed class ExampleCodeTests
 
     private static readonly CSharpParseOptions _language = new(LanguageVersion.Latest);
 
+    private static readonly MetadataReference[] _references =
+    [
+        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).Select(static path => MetadataReference.CreateFromFile(path)),
+    ];
+
     [Theory]
     [InlineData("Kv.Client", "Kv.Client", ForClients)]
     [InlineData("Kv.Client.Akka", "Kv.Client.Akka", ForClients)]
@@ -111,10 +116,8 @@ public sealed class ExampleCodeTests
     [InlineData("Kv.Actors", "Kv.Actors.Extensions", ForExtensions)]
     public void Examples_compile_and_show_every_public_member(string assembly, string space, string surroundings)
     {
-        var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Select(static path => MetadataReference.CreateFromFile(path)).ToList();
         var known = CSharpSyntaxTree.ParseText(Common + surroundings, _language, cancellationToken: TestContext.Current.CancellationToken);
-        var empty = CSharpCompilation.Create("Empty", references: references);
+        var empty = CSharpCompilation.Create("Empty", references: _references);
         var api = empty.SourceModule.ReferencedAssemblySymbols.Single(one => one.Name == assembly);
         var toShow = TypesOf(api.GlobalNamespace).Where(type => type.ContainingNamespace.ToDisplayString().StartsWith(space, StringComparison.Ordinal))
             .SelectMany(ToShow).ToHashSet(StringComparer.Ordinal);
@@ -124,7 +127,7 @@ public sealed class ExampleCodeTests
         {
             var code = CSharpSyntaxTree.ParseText(example.Value, _language, cancellationToken: TestContext.Current.CancellationToken);
             var program = CSharpCompilation.Create(
-                "Example", [known, code], references,
+                "Example", [known, code], _references,
                 new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
             errors.AddRange(
                 program.GetDiagnostics(TestContext.Current.CancellationToken)
