@@ -39,6 +39,18 @@ internal sealed class Timeline
         return scheduled;
     }
 
+    /// <summary>Makes an owner's pending events do nothing, so that they keep no objects alive. Time still advances to each of them.</summary>
+    public void Release(object owner)
+    {
+        foreach (var (scheduled, _) in _queue.UnorderedItems)
+        {
+            if (scheduled.Owner == owner)
+            {
+                scheduled.Release();
+            }
+        }
+    }
+
     /// <summary>Advances to the next action and runs it.</summary>
     /// <returns>False if no action is due by <paramref name="until"/>. The time is then set to that moment.</returns>
     public bool RunNext(long until)
@@ -66,8 +78,13 @@ internal sealed class Timeline
     {
         private Action? _action = action;
 
+        /// <summary>For <see cref="Timeline.Release"/>.</summary>
+        public object? Owner { get; set; }
+
         /// <summary>Cancels the event.</summary>
         public void Cancel() => _action = null;
+
+        internal void Release() => _action = _action is null ? null : static () => { };
 
         internal Action? Take() => Interlocked.Exchange(ref _action, null);
     }

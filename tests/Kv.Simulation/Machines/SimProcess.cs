@@ -184,16 +184,21 @@ internal sealed class SimProcess
     }
 
     /// <summary>Queues work after a delay, unless the process has ended by then.</summary>
-    public Timeline.Scheduled After(TimeSpan delay, Happening what, Action action) => Machine.World.Timeline.After(delay, () =>
+    public Timeline.Scheduled After(TimeSpan delay, Happening what, Action action)
     {
-        if (IsGone)
+        var scheduled = Machine.World.Timeline.After(delay, () =>
         {
-            return;
-        }
+            if (IsGone)
+            {
+                return;
+            }
 
-        Machine.World.Happened(what, Machine.Number, 0, 0);
-        Queue(action);
-    });
+            Machine.World.Happened(what, Machine.Number, 0, 0);
+            Queue(action);
+        });
+        scheduled.Owner = this;
+        return scheduled;
+    }
 
     /// <summary>Registers an action for the end of the process, such as breaking a connection.</summary>
     /// <returns>For <see cref="NoLonger"/>.</returns>
@@ -224,6 +229,7 @@ internal sealed class SimProcess
         Forget();
         _ready.Clear();
         _keys.Clear();
+        Machine.World.Timeline.Release(this);
         (Node, Actors, Endpoint, Raft) = (null, null, null, null);
         var gone = _whenGone.Values.ToArray();         // removals leave holes that are refilled in the same way in every run
         _whenGone.Clear();
