@@ -26,6 +26,7 @@ namespace Kv.Actors.Snapshots;
 internal sealed class LostValues(PublishedState published, NodeId self, Func<ulong, bool> leadsIn, Action<string> report)
 {
     private ImmutableDictionary<Revision, long> _supersededAt = ImmutableDictionary<Revision, long>.Empty;
+    private long _savedRevision;
 
     /// <summary>Whether the node only salvages a stopped member's data, so that no failed read stops it.</summary>
     public bool IsSalvage { get; init; }
@@ -58,9 +59,22 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
         return !lost.IsEmpty && lost.Values.Min() <= keys.FinishedCompactRevision;
     }
 
-    /// <summary>Forgets the records that a saved state no longer has.</summary>
-    public void Saved(MvccRoot keys) => ImmutableInterlocked.Update(
-        ref _supersededAt, lost => lost.RemoveRange(lost.Where(value => value.Value <= keys.FinishedCompactRevision).Select(static value => value.Key)));
+    /// <summary>Whether a state has superseded a lost value that is current in the newest checkpoint. Replaying that write may need the value.</summary>
+    public bool HasSuperseded(MvccRoot keys)
+    {
+        var lost = Volatile.Read(ref _supersededAt);
+        return !lost.IsEmpty && HasRevisionBetween(lost.Values, Volatile.Read(ref _savedRevision), keys.CurrentRevision);
+
+        static bool HasRevisionBetween(IEnumerable<long> revisions, long after, long last) => revisions.Any(revision => revision > after && revision <= last);
+    }
+
+    /// <summary>Records a checkpoint, and forgets the records that its state no longer has.</summary>
+    public void Saved(MvccRoot keys)
+    {
+        Volatile.Write(ref _savedRevision, keys.CurrentRevision);
+        ImmutableInterlocked.Update(
+            ref _supersededAt, lost => lost.RemoveRange(lost.Where(value => value.Value <= keys.FinishedCompactRevision).Select(static value => value.Key)));
+    }
 
     /// <summary>Reads the superseded values that are in files, to find the lost ones. It blocks on the disk.</summary>
     /// <param name="clock">Measures the time.</param>

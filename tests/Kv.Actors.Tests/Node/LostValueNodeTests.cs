@@ -18,6 +18,7 @@ public sealed class LostValueNodeTests : IDisposable
 {
     private const string InFiles = "kv.store.value-memory-bytes = 0";
     private readonly string _dataDir = Directory.CreateTempSubdirectory("kv-lost-").FullName;
+    private ulong _supersedingIndex;
 
     public void Dispose() => Directory.Delete(_dataDir, recursive: true);
 
@@ -51,9 +52,8 @@ public sealed class LostValueNodeTests : IDisposable
     {
         await WriteAsync(damagedKey: "k");
         await using var node = await KvNodeTests.StartAsync(_dataDir, InFiles);
-        var applied = node.PublishedState.Current.AppliedIndex;
         Assert.Equal(KvError.ValueLost, ReadOld(node, "k"));
-        await Eventually.HoldsAsync(() => node.Setup.Member.Checkpoints.Segments.SavedIndex >= applied);
+        await Eventually.HoldsAsync(() => node.Setup.Member.Checkpoints.Segments.SavedIndex >= _supersedingIndex);
     }
 
     [Fact]
@@ -169,6 +169,8 @@ public sealed class LostValueNodeTests : IDisposable
             }
 
             await KvNodeTests.PutAsync(node, "k", "new");
+            _supersedingIndex = node.PublishedState.Current.AppliedIndex;
+            Assert.InRange(node.Setup.Member.Checkpoints.Segments.SavedIndex, 1UL, _supersedingIndex - 1);
         }
 
         return new DataFiles(_dataDir).DamageValue(damagedKey);
