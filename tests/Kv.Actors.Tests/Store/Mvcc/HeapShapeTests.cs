@@ -34,7 +34,12 @@ public sealed class HeapShapeTests
             var test = $"{typeof(HeapShapeTests).FullName}.{nameof(Scattered_puts_leave_few_holes_in_memory)}";
             var child = await Command.RunAsync(
                 "dotnet", [typeof(HeapShapeTests).Assembly.Location, "-noColor", "-method", test],
-                variables: new Dictionary<string, string> { [ChildVariable] = "1", ["DOTNET_GCgen0size"] = YoungBytesInHex },
+                variables: new Dictionary<string, string>
+                {
+                    [ChildVariable] = "1",
+                    ["DOTNET_GCgen0size"] = YoungBytesInHex,
+                    ["DOTNET_gcConcurrent"] = "1",             // as in the server; this project turns it off
+                },
                 limit: TimeSpan.FromMinutes(10));
             Assert.Contains("Total: 1, Errors: 0, Failed: 0, Skipped: 0, Not Run: 0", child.Succeeded(), StringComparison.Ordinal);
             return;
