@@ -52,20 +52,20 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
     /// <summary>Whether the value of a record is lost, and the member continues without it.</summary>
     public bool Contains(Revision revision) => Volatile.Read(ref _supersededAt).ContainsKey(revision) && IsAlone(self, published.Current.Members);
 
-    /// <summary>Whether a state lacks a lost record that the newest checkpoint may still have.</summary>
-    public bool HasRemoved(MvccRoot keys)
+    /// <summary>Whether a state has removed or superseded a lost value since the newest checkpoint. A replay of that write may need the value.</summary>
+    public bool WantsCheckpoint(MvccRoot keys)
     {
-        var lost = Volatile.Read(ref _supersededAt);
-        return !lost.IsEmpty && lost.Values.Min() <= keys.FinishedCompactRevision;
-    }
+        foreach (var (_, supersededAt) in Volatile.Read(ref _supersededAt))
+        {
+            var isRemoved = supersededAt <= keys.FinishedCompactRevision;
+            var isNewlySuperseded = supersededAt > Volatile.Read(ref _savedRevision) && supersededAt <= keys.CurrentRevision;
+            if (isRemoved || isNewlySuperseded)
+            {
+                return true;
+            }
+        }
 
-    /// <summary>Whether a state has superseded a lost value that is current in the newest checkpoint. Replaying that write may need the value.</summary>
-    public bool HasSuperseded(MvccRoot keys)
-    {
-        var lost = Volatile.Read(ref _supersededAt);
-        return !lost.IsEmpty && HasRevisionBetween(lost.Values, Volatile.Read(ref _savedRevision), keys.CurrentRevision);
-
-        static bool HasRevisionBetween(IEnumerable<long> revisions, long after, long last) => revisions.Any(revision => revision > after && revision <= last);
+        return false;
     }
 
     /// <summary>Records a checkpoint, and forgets the records that its state no longer has.</summary>

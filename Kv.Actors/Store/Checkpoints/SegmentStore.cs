@@ -137,7 +137,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     {
         lock (_gate)
         {
-            if (_damaged.Count > 0 || Lost?.HasRemoved(root) == true || Lost?.HasSuperseded(root) == true)
+            if (_damaged.Count > 0 || Lost?.WantsCheckpoint(root) == true)
             {
                 return TimeSpan.Zero;
             }

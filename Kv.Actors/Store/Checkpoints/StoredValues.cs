@@ -36,7 +36,7 @@ internal sealed class StoredValues(IDiskFile file, SegmentStore store) : ValueFi
 
             if (!wasKnown && HasLost(version))
             {
-                store.ReportDamage(Path);                      // after that checkpoint, no replay of the log needs the value
+                store.ReportDamage(Path);
             }
 
             throw lost;
