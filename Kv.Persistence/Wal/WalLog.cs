@@ -33,6 +33,7 @@ internal sealed class WalLog : IDisposable
     private long _fileBytes;
     private WalPosition _next;
     private long _first;
+    private long _endedSequence;
     private (long Count, long Bytes) _writes;                  // into the current segment, since this log was opened
     private volatile bool _hasLargeWrites;                     // the average write in the previous segment was 8 KiB or more
     private Guid _logId;
@@ -99,6 +100,11 @@ internal sealed class WalLog : IDisposable
     /// <remarks>After an exception the log must not be used again.</remarks>
     public void Commit(Span<byte> batch, Span<WalPosition> positions)
     {
+        if (batch.Length > 0 && _next.Sequence <= Interlocked.Read(ref _endedSequence))
+        {
+            Roll(WalRecord.Size(BinaryPrimitives.ReadInt32LittleEndian(batch)));
+        }
+
         var record = 0;
         while (batch.Length > 0)
         {
@@ -128,6 +134,15 @@ internal sealed class WalLog : IDisposable
 
             Write(batch[..run], at, record - firstOfRun);
             batch = batch[run..];
+        }
+    }
+
+    /// <summary>Makes the next batch begin a new segment if a segment is the current one, so that it can be removed. Safe from any thread.</summary>
+    public void EndSegment(long sequence)
+    {
+        lock (_ends)
+        {
+            Interlocked.Exchange(ref _endedSequence, Math.Max(_endedSequence, sequence));
         }
     }
 

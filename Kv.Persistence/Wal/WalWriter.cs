@@ -108,6 +108,9 @@ public sealed class WalWriter : IDisposable
         return Enqueue(type, payload, onDurable);
     }
 
+    /// <inheritdoc cref="WalLog.EndSegment"/>
+    internal void EndSegment(long sequence) => _log.EndSegment(sequence);
+
     /// <summary>Removes all segments below <paramref name="sequence"/>: recorded durably first, then removed in the background.</summary>
     /// <remarks>
     /// The caller must first make any data that it needs from them durable elsewhere, or in later segments. The current segment always stays.

@@ -283,6 +283,24 @@ public sealed class WalWriterTests
     }
 
     [Fact]
+    public async Task An_ended_segment_gets_no_further_record()
+    {
+        var disk = new SimDisk(1);
+        byte[][] payloads = [WalFixture.Payload(0, 30), WalFixture.Payload(1, 30), WalFixture.Payload(2, 30)];
+        using (var writer = WalWriter.Open(disk, WalFixture.Directory, WalFixture.Small))
+        {
+            var first = await writer.AppendAsync(1, payloads[0]);
+            writer.EndSegment(first.Sequence);
+            var second = await writer.AppendAsync(1, payloads[1]);
+            writer.EndSegment(first.Sequence);
+            var third = await writer.AppendAsync(1, payloads[2]);
+            Assert.Equal([1, 2, 2], [first.Sequence, second.Sequence, third.Sequence]);
+        }
+
+        Assert.Equal(payloads, WalFixture.Replay(disk));
+    }
+
+    [Fact]
     public async Task Segments_below_are_removed_and_the_log_still_opens()
     {
         var disk = new SimDisk(1);
