@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Dispatch;
 using Kv.Actors.Model;
@@ -17,6 +18,11 @@ public sealed partial class KvNode
 
     /// <summary>The time for which a stop waits for each of its last two writes. Without them, the next start is like one after a crash.</summary>
     private static readonly TimeSpan _lastWriteWait = TimeSpan.FromSeconds(2);
+
+    /// <summary>The time for which a stop waits for the repair of damaged files. It is less than the time after which service managers kill.</summary>
+    private static readonly TimeSpan _repairWait = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan _deletionPoll = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Returns the path of a file that the next start needs, and that was deleted or moved; null if there is none. It blocks on the disk.</summary>
     /// <exception cref="UnauthorizedAccessException">This process may no longer read a folder.</exception>
@@ -128,6 +134,7 @@ public sealed partial class KvNode
             await TransferLeadershipOnShutdownAsync().ConfigureAwait(false);
         }
 
+        await FinishRepairAsync().ConfigureAwait(false);
         var wasRunning = !_stopping.IsCancellationRequested;
         Refuse();
         haveEnded = haveEnded || await _extensions.StopExtensionsAsync(isLast: true).ConfigureAwait(false);
@@ -162,6 +169,36 @@ public sealed partial class KvNode
         _setup.Ended.TrySetResult(reason);
         System.Stop(_parts.Actors.Raft);
         System.Stop(_parts.Actors.Store);
+    }
+
+    /// <summary>Writes the checkpoints that known damage needs, while this process still has the data that the next start could not read.</summary>
+    private async Task FinishRepairAsync()
+    {
+        var checkpoints = _setup.Member.Checkpoints;
+        if (_stopping.IsCancellationRequested || _setup.Host.IsCopy || !checkpoints.UsesSegments(PublishedState.Current) || !IsUnrepaired())
+        {
+            return;
+        }
+
+        var clock = _setup.Shared.Clock;
+        using var limit = new CancellationTokenSource(_repairWait, clock);
+        try
+        {
+            while (IsUnrepaired())
+            {
+                var step = WantsCheckpoint() ? CheckpointAsync(limit.Token) : Task.Delay(_deletionPoll, clock, limit.Token);
+                await step.ConfigureAwait(false);
+            }
+        }
+        catch (Exception failure) when (failure is IOException or OperationCanceledException)
+        {
+            var reason = failure is IOException ? failure.Message : "the repair has not finished";
+            Logging.GetLogger(System, nameof(KvNode)).Warning("stopping with a damaged file, so the next start may be refused: {0}", reason);
+        }
+
+        bool WantsCheckpoint() => checkpoints.Segments.WantsRepair(PublishedState.Current.Kv);
+
+        bool IsUnrepaired() => WantsCheckpoint() || checkpoints.Segments.DamagedLog?.Exist == true;
     }
 
     /// <summary>Writes the commit index, and then records that the log has every write that this member has served.</summary>

@@ -49,6 +49,15 @@ internal static class SnapshotSaver
 
     private static async Task<(string Report, int ExitCode)> SaveAsync(KvServerOptions options, KvNode node, string file)
     {
+        var assumedEqual = node.Setup.Member.Checkpoints.Segments.Lost?.AssumedEqual ?? [];
+        var warnings = assumedEqual.Select(static version =>
+            $"warning: a transaction compared {LostValues.NameOf(version)} with a value of the same length and checksum. They were taken to be equal");
+        var (report, exitCode) = await SaveStateAsync(options, node, file).ConfigureAwait(false);
+        return (string.Join('\n', warnings.Append(report)), exitCode);
+    }
+
+    private static async Task<(string Report, int ExitCode)> SaveStateAsync(KvServerOptions options, KvNode node, string file)
+    {
         var root = node.PublishedState.Current;
         if (node.Setup.Member.Checkpoints.Segments.HasStopped)
         {

@@ -27,6 +27,9 @@ internal sealed class SegmentDirectory(IDisk disk, string directory)
     /// <summary>Returns the path of a segment that is being received.</summary>
     public string PartOf(SegmentInfo segment) => PathOf(segment) + PartSuffix;
 
+    /// <summary>Returns the path of a segment's marker: see <see cref="MarkDamaged"/>.</summary>
+    public static string MarkerOf(string segmentPath) => segmentPath + DamagedSuffix;
+
     /// <summary>Opens a segment for reading.</summary>
     /// <exception cref="DamagedFileException">The file is missing.</exception>
     public IDiskFile Open(SegmentInfo segment)
@@ -146,9 +149,9 @@ internal sealed class SegmentDirectory(IDisk disk, string directory)
     {
         lock (_gate)
         {
-            if (!disk.FileExists(segmentPath + DamagedSuffix))
+            if (!disk.FileExists(MarkerOf(segmentPath)))
             {
-                disk.Open(segmentPath + DamagedSuffix, DiskOpen.Create).Dispose();
+                disk.Open(MarkerOf(segmentPath), DiskOpen.Create).Dispose();
                 disk.SyncDirectory(directory);
             }
         }
@@ -163,10 +166,10 @@ internal sealed class SegmentDirectory(IDisk disk, string directory)
         foreach (var segment in segments)
         {
             using var file = Open(segment);
-            if (readsAllValues || disk.FileExists(file.Path + DamagedSuffix))
+            if (readsAllValues || disk.FileExists(MarkerOf(file.Path)))
             {
                 reader.Verify(file, segment);
-                DeleteIfExists(file.Path + DamagedSuffix);
+                DeleteIfExists(MarkerOf(file.Path));
             }
             else
             {

@@ -46,6 +46,51 @@ public sealed class LostValueApiTests : IAsyncLifetime
         await AssertServesAsync();
     }
 
+    /// <summary>Regression: a put stopped the member, although it supersedes the value, and a delete failed as if by a bug.</summary>
+    [Theory]
+    [InlineData("put", 10)]
+    [InlineData("delete", 10)]
+    [InlineData("put in a transaction", 10)]
+    [InlineData("put in a transaction", 30_000)]                // read by the response's encoder
+    [InlineData("delete in a transaction", 10)]
+    [InlineData("delete in a transaction", 30_000)]
+    public async Task A_write_that_asks_for_a_damaged_previous_value_takes_effect_and_gets_the_error(string write, int valueBytes)
+    {
+        await _node.Kv.PutAsync(new PutRequest { Key = B("current"), Value = B(new string('v', valueBytes)) });
+        await DamageAsync("current");
+
+        var put = new PutRequest { Key = B("current"), Value = B("replaced"), PrevKv = true };
+        var delete = new DeleteRangeRequest { Key = B("current"), PrevKv = true };
+        var call = write switch
+        {
+            "put" => FailsAsync(StatusCode.DataLoss, Lost, _node.Kv.PutAsync(put)),
+            "delete" => FailsAsync(StatusCode.DataLoss, Lost, _node.Kv.DeleteRangeAsync(delete)),
+            "put in a transaction" => FailsInTxnAsync(new RequestOp { RequestPut = put }),
+            _ => FailsInTxnAsync(new RequestOp { RequestDeleteRange = delete }),
+        };
+        await call;
+
+        var after = await _node.Kv.RangeAsync(new RangeRequest { Key = B("current") });
+        string[] expected = write.StartsWith("put", StringComparison.Ordinal) ? ["replaced"] : [];
+        Assert.Equal(expected, after.Kvs.Select(static kv => kv.Value.ToStringUtf8()));
+        Assert.Equal(5, _node.Node.LostValuesEnd);
+        await _node.Node.CheckpointAsync(CancellationToken.None);
+
+        Task FailsInTxnAsync(RequestOp op) => FailsAsync(StatusCode.DataLoss, Lost, _node.Kv.TxnAsync(new TxnRequest { Success = { op } }));
+    }
+
+    [Fact]
+    public async Task A_long_response_with_a_damaged_previous_value_breaks_off()
+    {
+        await _node.Kv.PutAsync(new PutRequest { Key = B("current"), Value = B(new string('v', 1_000_000)) });
+        await DamageAsync("current");
+
+        var delete = new DeleteRangeRequest { Key = B("current"), PrevKv = true };
+        await Assert.ThrowsAsync<RpcException>(() => _node.Kv.DeleteRangeAsync(delete).ResponseAsync.WaitAsync(ServiceHost.Patience));
+        Assert.Empty((await _node.Kv.RangeAsync(new RangeRequest { Key = B("current") })).Kvs);
+        await AssertServesAsync();
+    }
+
     [Fact]
     public async Task The_hash_of_the_database_gets_the_error()
     {

@@ -83,7 +83,7 @@ public sealed class LostValueTests : IDisposable
     {
         await using var member = await KvServer.StartAsync();
         await WriteAsync(member);
-        await CtlAsync(member, "put", "other", "--ignore-value");
+        await TxnAsync(member, "value(\"other\") > \"a\"", "put later written");
         await member.KillAsync();
         new DataFiles(member.DataDir).DamageValue("other");
 
@@ -91,6 +91,34 @@ public sealed class LostValueTests : IDisposable
         Assert.True(salvage.ExitCode == 3, salvage.Output + salvage.Error);
         Assert.Contains("lost: key \"other\"", salvage.Output, StringComparison.Ordinal);
         Assert.Contains("lost: the writes after revision 4", salvage.Output, StringComparison.Ordinal);
+    }
+
+    /// <summary>Regression: the snapshot lacked all writes from the first of these on.</summary>
+    [InteropFact("etcdctl")]
+    public async Task A_salvage_continues_after_writes_that_keep_a_lost_value_or_test_it_for_equality()
+    {
+        await using var member = await KvServer.StartAsync();
+        await WriteAsync(member);
+        await TxnAsync(member, "value(\"other\") = \"differ\"", "put other wrong");
+        await CtlAsync(member, "put", "other", "--ignore-value");
+        await TxnAsync(member, "value(\"other\") = \"intact\"", "put other swapped");
+        await CtlAsync(member, "put", "later", "written");
+        await member.KillAsync();
+        new DataFiles(member.DataDir).DamageValue("other");
+
+        var salvage = await SaveAsync(member);
+        Assert.True(salvage.ExitCode == 3, salvage.Output + salvage.Error);
+        Assert.Contains("warning: a transaction compared revision 5 of key \"other\"", salvage.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("lost: the writes", salvage.Output, StringComparison.Ordinal);
+
+        await using var restored = await KvServer.StartAsync($"--restore-from={Saved}", "--restore-bump-revision=false");
+        Assert.Equal("k\nnew\nlater\nwritten\nother\nswapped\n", await CtlAsync(restored, "get", "", "--prefix", "--rev=7"));
+    }
+
+    private static async Task TxnAsync(KvServer member, string condition, string request)
+    {
+        var result = await Command.RunAsync("etcdctl", ["--endpoints", member.Endpoint, "txn"], input: $"{condition}\n\n{request}\n\n\n");
+        result.Succeeded();
     }
 
     private Task<CommandResult> SaveAsync(KvServer member) =>

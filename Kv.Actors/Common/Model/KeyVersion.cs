@@ -156,7 +156,9 @@ public sealed class KeyVersion
     /// <exception cref="IOException">
     /// The disk fails, or the file's content is corrupt. The node then stops, unless the version is superseded and no other member has a copy.
     /// </exception>
-    public ReadOnlyMemory<byte> ReadValue()
+    public ReadOnlyMemory<byte> ReadValue() => Read(supersededAt: null);
+
+    private ReadOnlyMemory<byte> Read(long? supersededAt)
     {
         var (holder, offset) = Place;
         if (holder.GetType() == typeof(byte[]))
@@ -165,7 +167,7 @@ public sealed class KeyVersion
         }
 
         var value = LargeArrays.Allocate(ValueLength);
-        Unsafe.As<ValueFile[]>(holder)[0].ReadValueOf(this, value, offset);
+        Unsafe.As<ValueFile[]>(holder)[0].ReadValueOf(this, value, offset, supersededAt);
         return value;
     }
 
@@ -181,15 +183,16 @@ public sealed class KeyVersion
             return;
         }
 
-        Unsafe.As<ValueFile[]>(holder)[0].ReadValueOf(this, target[..ValueLength], offset);
+        Unsafe.As<ValueFile[]>(holder)[0].ReadValueOf(this, target[..ValueLength], offset, supersededAt: null);
     }
 
     /// <summary>Like <see cref="ReadValue"/>, but returns false instead of throwing a <see cref="LostValueException"/>.</summary>
-    internal bool TryReadValue(out ReadOnlyMemory<byte> value)
+    /// <param name="supersededAt">The revision of a write that supersedes this version, and that readers may not see yet.</param>
+    internal bool TryReadValue(out ReadOnlyMemory<byte> value, long? supersededAt = null)
     {
         try
         {
-            value = ReadValue();
+            value = Read(supersededAt);
             return true;
         }
         catch (LostValueException)

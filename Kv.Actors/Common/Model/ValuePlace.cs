@@ -57,10 +57,14 @@ internal abstract class ValueFile
     internal abstract void Read(Span<byte> target, long offset, uint checksum);
 
     /// <summary>Reads the value of a version, which fills <paramref name="target"/>. Errors are those of <see cref="Read"/>.</summary>
-    internal virtual void ReadValueOf(KeyVersion version, Span<byte> target, long offset) => Read(target, offset, version.Checksum);
+    /// <param name="supersededAt">See <see cref="KeyVersion.TryReadValue"/>.</param>
+    internal virtual void ReadValueOf(KeyVersion version, Span<byte> target, long offset, long? supersededAt) => Read(target, offset, version.Checksum);
 
     /// <summary>Whether the value of a version in this file is known to be lost. It reads nothing.</summary>
     internal virtual bool HasLost(KeyVersion version) => false;
+
+    /// <summary>Asks whether a value with the length and checksum of a version's lost value may count as equal to it. Only a salvage agrees.</summary>
+    internal virtual bool TryAssumeEqual(KeyVersion version) => false;
 
     /// <summary>Reads a part of the file into the page cache.</summary>
     internal virtual void Prefetch(long offset, int bytes)

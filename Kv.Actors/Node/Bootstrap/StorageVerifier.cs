@@ -4,6 +4,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
+using Kv.Persistence.Incremental;
 using Kv.Persistence.Io;
 using Kv.Persistence.Journal;
 using Kv.Persistence.Plugins;
@@ -58,10 +59,15 @@ internal static class StorageVerifier
         {
             StorageExtension.For(system).TakeLog()?.Dispose();
             var replace = StartMessages.Replace(settings, identity?.Member.ToString() ?? "ID");
+            var marker = SegmentDirectory.MarkerOf(damage.File);
+            var checkAgain = StorageExtension.For(system).Disk.FileExists(marker)
+                ? $"If it is the only voter and the damaged value may have been overwritten or deleted, delete {marker} and start it again. "
+                : "";
             throw new DamagedFileException(
                 damage.File, damage.Offset,
-                $"{damage.Reason}. This member has no other copy of its content. If the other members of the cluster are serving, replace this member: "
-                + $"{replace}. Otherwise put an intact copy of the file back, or restore a backup: "
+                $"{damage.Reason}. This member has no other copy of its content. {checkAgain}"
+                + $"If the other members of the cluster are serving, replace this member: {replace}. "
+                + "Otherwise put an intact copy of the file back, or restore a backup: "
                 + $"{RecoveryAdvice.Restore(settings.DataDir, settings.WalDir, settings.Backup.Directory)}. "
                 + "If only values are damaged, you can instead salvage all others, and restore that file: "
                 + RecoveryAdvice.Save(settings.DataDir, settings.WalDir),

@@ -22,6 +22,7 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
     public MvccStore Store => store;
 
     /// <summary>Puts a key. Errors: <see cref="KvError.LeaseNotFound"/>, <see cref="KvError.KeyNotFound"/>.</summary>
+    /// <remarks>With <see cref="KvError.ValueLost"/>, the key was put, but its previous value cannot be read.</remarks>
     /// <param name="isAwaited">Whether a caller waits for the response; if not, no values are read for it.</param>
     public Outcome<PutResponse> Apply(PutRequest request, bool isAwaited = true)
     {
@@ -32,11 +33,23 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
         if (error == KvError.None)
         {
             var previous = Put(txn, request);
-            outcome = KvMapper.ToResponse(txn.WriteRevision, isAwaited && request.PrevKv ? previous : null);
+            outcome = Respond(txn.WriteRevision, isAwaited && request.PrevKv ? previous : null);
         }
 
         txn.End();
         return outcome;
+    }
+
+    private static Outcome<PutResponse> Respond(long revision, KeyVersion? previous)
+    {
+        var response = KvMapper.ToResponse(revision, previous: null);
+        if (previous is null)
+        {
+            return response;
+        }
+
+        response.PrevKv = KvMapper.ToPrevious(previous, revision);
+        return response.PrevKv is null ? KvError.ValueLost : response;
     }
 
     /// <summary>Deletes a range. Cannot fail.</summary>

@@ -38,16 +38,23 @@ public static class KvMapper
     public static KeyValue ToKeyValue(KeyVersion version, bool keysOnly = false)
     {
         ArgumentNullException.ThrowIfNull(version);
-        return new KeyValue
-        {
-            Key = Wrap(version.Key),
-            CreateRevision = version.CreateRevision,
-            ModRevision = version.ModRevision,
-            Version = version.Version,
-            Value = keysOnly ? ByteString.Empty : Wrap(version.ReadValue()),
-            Lease = version.Lease.Value,
-        };
+        return ToKeyValue(version, keysOnly ? ByteString.Empty : Wrap(version.ReadValue()));
     }
+
+    /// <summary>Converts a version that the open write at a revision has replaced or deleted.</summary>
+    /// <returns>Null if its value is lost.</returns>
+    internal static KeyValue? ToPrevious(KeyVersion version, long revision) =>
+        version.TryReadValue(out var value, supersededAt: revision) ? ToKeyValue(version, Wrap(value)) : null;
+
+    private static KeyValue ToKeyValue(KeyVersion version, ByteString value) => new()
+    {
+        Key = Wrap(version.Key),
+        CreateRevision = version.CreateRevision,
+        ModRevision = version.ModRevision,
+        Version = version.Version,
+        Value = value,
+        Lease = version.Lease.Value,
+    };
 
     /// <summary>Converts a range request to a query. Undefined sort numbers, which validation refuses, count as no order and the key.</summary>
     public static RangeQuery QueryOf(RangeRequest request)

@@ -1,6 +1,7 @@
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Persistence.Io;
 
 namespace Kv.Actors.Apply;
 
@@ -45,11 +46,39 @@ internal static class TxnCompare
         Compare.Types.CompareTarget.Version => (kv?.Version ?? 0).CompareTo(compare.Version),
         Compare.Types.CompareTarget.Create => (kv?.CreateRevision ?? 0).CompareTo(compare.CreateRevision),
         Compare.Types.CompareTarget.Mod => (kv?.ModRevision ?? 0).CompareTo(compare.ModRevision),
-        Compare.Types.CompareTarget.Value when kv is not null && !NeedsValue(compare, kv) => 1,        // only inequality matters
-        Compare.Types.CompareTarget.Value => (kv?.ReadValue() ?? default).Span.SequenceCompareTo(compare.Value.Span),
+        Compare.Types.CompareTarget.Value => OrderOfValue(compare, kv!),       // a missing key does not get here
         Compare.Types.CompareTarget.Lease => (kv?.Lease.Value ?? 0).CompareTo(compare.Lease),
         _ => 0,
     };
+
+    /// <summary>Compares values. A replay of the log can meet a lost value, which differs from every value with another checksum.</summary>
+    private static int OrderOfValue(Compare compare, KeyVersion kv)
+    {
+        const int Unequal = 1;
+        if (!NeedsValue(compare, kv))
+        {
+            return Unequal;
+        }
+
+        try
+        {
+            return kv.ReadValue().Span.SequenceCompareTo(compare.Value.Span);
+        }
+        catch (LostValueException) when (compare.Result is Compare.Types.CompareResult.Equal or Compare.Types.CompareResult.NotEqual)
+        {
+            if (Crc32C.Compute(compare.Value.Span) != kv.Checksum)
+            {
+                return Unequal;
+            }
+
+            if (kv.InFile?.TryAssumeEqual(kv) == true)
+            {
+                return 0;
+            }
+
+            throw;
+        }
+    }
 
     private static bool IsSatisfied(Compare compare, int order) => compare.Result switch
     {

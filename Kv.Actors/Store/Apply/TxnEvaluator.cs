@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Mvccpb;
 
 namespace Kv.Actors.Apply;
 
@@ -208,7 +209,7 @@ internal ref struct TxnEvaluator(IKvReader state, ILeaseAttachments? leases, boo
         var op = new ResponseOp { ResponsePut = KvMapper.ToResponse(Txn.WriteRevision, previous: null) };
         if (isAwaited && request.PrevKv && previous is not null && !TryDefer(op, [previous]))
         {
-            op.ResponsePut.PrevKv = KvMapper.ToKeyValue(previous);
+            op.ResponsePut.PrevKv = Previous(previous);
         }
 
         return op;
@@ -223,11 +224,18 @@ internal ref struct TxnEvaluator(IKvReader state, ILeaseAttachments? leases, boo
         {
             foreach (var previous in deleted)
             {
-                response.PrevKvs.Add(KvMapper.ToKeyValue(previous));
+                response.PrevKvs.Add(Previous(previous));
             }
         }
 
         return op;
+    }
+
+    private KeyValue Previous(KeyVersion version)
+    {
+        var previous = KvMapper.ToPrevious(version, Txn.WriteRevision);
+        _lacksValue |= previous is null;
+        return previous ?? new KeyValue();
     }
 
     /// <summary>Reads a range, unless no caller waits for the response.</summary>

@@ -30,6 +30,9 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
     /// <summary>The size of the log's next file.</summary>
     public long FileBytes => log.SegmentBytes;
 
+    /// <summary>The files in which a value was found to be damaged.</summary>
+    public DamagedLogFiles DamagedFiles { get; } = new(directory, log);
+
     /// <summary>Records that the changes up to a revision are applied. Later changes are in the log after the previous mark.</summary>
     public void Mark(long revision)
     {

@@ -26,10 +26,14 @@ namespace Kv.Actors.Snapshots;
 internal sealed class LostValues(PublishedState published, NodeId self, Func<ulong, bool> leadsIn, Action<string> report)
 {
     private ImmutableDictionary<Revision, long> _supersededAt = ImmutableDictionary<Revision, long>.Empty;
+    private ImmutableList<KeyVersion> _assumedEqual = [];
     private long _savedRevision;
 
     /// <summary>Whether the node only salvages a stopped member's data, so that no failed read stops it.</summary>
     public bool IsSalvage { get; init; }
+
+    /// <summary>The versions for which <see cref="TryAssumeEqual"/> has agreed.</summary>
+    public IEnumerable<KeyVersion> AssumedEqual => Volatile.Read(ref _assumedEqual).Distinct();
 
     /// <summary>The number of lost values that are not compacted yet.</summary>
     public int Count => Uncompacted().Count;
@@ -94,8 +98,9 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
 
     /// <summary>Handles a failed read of a version's value.</summary>
     /// <param name="path">Its file.</param>
+    /// <param name="knownSupersededAt">The revision of a write that supersedes the version, but may not be published yet.</param>
     /// <returns>The exception for the reader; null if the member has to stop.</returns>
-    public LostValueException? Accept(KeyVersion version, string path, IOException failure)
+    public LostValueException? Accept(KeyVersion version, string path, IOException failure, long? knownSupersededAt)
     {
         var root = published.Current;
         if (!IsSalvage && !IsAlone(self, root.Members))
@@ -103,7 +108,7 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
             return null;
         }
 
-        if (IsSalvage || root.Kv.SupersededAt(version) is not { } supersededAt)
+        if (IsSalvage || (root.Kv.SupersededAt(version) ?? knownSupersededAt) is not { } supersededAt)
         {
             var stops = !IsSalvage && leadsIn(root.AppliedTerm);
             return stops ? null : new LostValueException($"{NameOf(version)} cannot be read: {failure.Message}", path, failure);
@@ -118,6 +123,17 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
         }
 
         return new LostValueException(message, path, failure);
+    }
+
+    /// <summary>Implements <see cref="ValueFile.TryAssumeEqual"/>. A member that serves must not guess, but a salvage would lose all later writes.</summary>
+    public bool TryAssumeEqual(KeyVersion version)
+    {
+        if (IsSalvage)
+        {
+            ImmutableInterlocked.Update(ref _assumedEqual, assumed => assumed.Add(version));
+        }
+
+        return IsSalvage;
     }
 
     private List<long> Uncompacted()

@@ -44,6 +44,9 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <summary>The values that the member continues without. While it is null, every failed read stops the node.</summary>
     public LostValues? Lost { get; set; }
 
+    /// <summary>The damaged files of the log; null while no values are read from the log.</summary>
+    public DamagedLogFiles? DamagedLog => values?.Log?.DamagedFiles;
+
     /// <summary>Whether <see cref="Stop"/> was called.</summary>
     public bool HasStopped => _hasStopped;
 
@@ -97,6 +100,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
         Adopt(root, saved);
         root.Removals.DropBefore(root.RemovalCount);
         Lost?.Saved(root);
+        DamagedLog?.CheckpointSaved();
         HasFormat1Checkpoint = false;
         Interlocked.Exchange(ref _manifestBytes, manifestBytes);
         Interlocked.Exchange(ref _lastRewrittenBytes, rewrittenBytes);
@@ -132,15 +136,21 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
         _olderHoldsSpace = all is [{ HasSegments: true }, ..] && older.Any(path => HoldsSpace(path, needed, worthBytes));
     }
 
-    /// <summary>Implements <see cref="ICheckpointStore.WantedAfter"/> for a state that is saved as segments. O(1).</summary>
-    public TimeSpan? WantedAfter(MvccRoot root)
+    /// <summary>Whether known damage needs a checkpoint. Until then, a start may be refused.</summary>
+    public bool WantsRepair(MvccRoot root)
     {
         lock (_gate)
         {
-            if (_damaged.Count > 0 || Lost?.WantsCheckpoint(root) == true)
-            {
-                return TimeSpan.Zero;
-            }
+            return _damaged.Count > 0 || Lost?.WantsCheckpoint(root) == true || DamagedLog?.WantCheckpoint == true;
+        }
+    }
+
+    /// <summary>Implements <see cref="ICheckpointStore.WantedAfter"/> for a state that is saved as segments. O(1).</summary>
+    public TimeSpan? WantedAfter(MvccRoot root)
+    {
+        if (WantsRepair(root))
+        {
+            return TimeSpan.Zero;
         }
 
         var saved = Find(root);
@@ -173,6 +183,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <summary>Makes the next checkpoint write a segment again from the store. A value without another copy is lost: see <see cref="LostValues"/>.</summary>
     public void ReportDamage(string path)
     {
+        DamagedLog?.Report(path);
         lock (_gate)
         {
             _damaged.Add(Path.GetFileName(path));

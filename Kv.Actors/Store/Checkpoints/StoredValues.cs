@@ -18,7 +18,7 @@ internal sealed class StoredValues(IDiskFile file, SegmentStore store) : ValueFi
     internal override void Read(Span<byte> target, long offset, uint checksum) => CheckpointValues.ReadVerified(file, target, offset, checksum);
 
     /// <inheritdoc/>
-    internal override void ReadValueOf(KeyVersion version, Span<byte> target, long offset)
+    internal override void ReadValueOf(KeyVersion version, Span<byte> target, long offset, long? supersededAt)
     {
         try
         {
@@ -27,7 +27,7 @@ internal sealed class StoredValues(IDiskFile file, SegmentStore store) : ValueFi
         catch (IOException failure)
         {
             var wasKnown = HasLost(version);
-            var lost = store.Lost?.Accept(version, Path, failure);
+            var lost = store.Lost?.Accept(version, Path, failure, supersededAt);
             if (lost is null)
             {
                 store.Stop(Path, failure);
@@ -45,4 +45,7 @@ internal sealed class StoredValues(IDiskFile file, SegmentStore store) : ValueFi
 
     /// <inheritdoc/>
     internal override bool HasLost(KeyVersion version) => store.Lost?.Contains(version.Revision) == true;
+
+    /// <inheritdoc/>
+    internal override bool TryAssumeEqual(KeyVersion version) => store.Lost?.TryAssumeEqual(version) == true;
 }

@@ -61,7 +61,9 @@ public sealed partial class MvccStore
         internal void PutAgain(KeyVersion newest, LeaseId lease)
         {
             RequireOpen();
-            _ = newest.ReadValue();                            // a damaged value is repaired, or stops the member, before another version depends on it
+
+            // A damaged value stops the member before another version depends on it. A replay continues, because a later write may supersede both.
+            _ = newest.TryReadValue(out _);
             var (holder, offset) = newest.Place;
             _store.Put(newest.Key, new ValuePlace(holder, offset, newest.ValueLength, newest.Checksum), new Revision(_begin + 1, _changes++), lease);
         }

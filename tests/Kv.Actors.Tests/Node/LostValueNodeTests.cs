@@ -4,6 +4,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
 using Kv.Actors.Tests.Apply;
 using Kv.Actors.Watch;
 using Kv.Persistence.Io;
@@ -17,6 +18,7 @@ namespace Kv.Actors.Tests.Node;
 public sealed class LostValueNodeTests : IDisposable
 {
     private const string InFiles = "kv.store.value-memory-bytes = 0";
+    private const string InOneLogFile = "kv { store.value-memory-bytes = 64KiB, persistence.journal { segment-bytes = 1MiB, first-segment-bytes = 1MiB } }";
     private readonly string _dataDir = Directory.CreateTempSubdirectory("kv-lost-").FullName;
     private ulong _supersedingIndex;
 
@@ -54,6 +56,61 @@ public sealed class LostValueNodeTests : IDisposable
         await using var node = await KvNodeTests.StartAsync(_dataDir, InFiles);
         Assert.Equal(KvError.ValueLost, ReadOld(node, "k"));
         await Eventually.HoldsAsync(() => node.Setup.Member.Checkpoints.Segments.SavedIndex >= _supersedingIndex);
+    }
+
+    /// <summary>Regression: the stop did not wait for the checkpoint, and the next start needed the value to replay the transaction.</summary>
+    [Fact]
+    public async Task A_member_that_stops_right_after_it_found_the_damage_starts_again()
+    {
+        await WriteAsync();
+        await using (var node = await KvNodeTests.StartAsync(_dataDir, InFiles))
+        {
+            Assert.True((await node.ProposeAsync<TxnResponse>(PutIfEqual("other", "intact", "swapped"))).Value!.Succeeded);
+            new DataFiles(_dataDir).DamageValue("other");
+            Assert.Equal(KvError.ValueLost, ReadOld(node, "other"));
+        }
+
+        await using var restarted = await KvNodeTests.StartAsync(_dataDir, InFiles);
+        Assert.Equal("swapped", TestRequests.Value(restarted.PublishedState.Current, "other"));
+    }
+
+    /// <summary>The comparison has the value's length, so only the checksum shows that it fails.</summary>
+    [Theory]
+    [InlineData(InFiles)]
+    [InlineData("")]
+    public async Task A_start_replays_writes_whose_result_is_certain_without_the_value(string settings)
+    {
+        await WriteAsync();
+        await using (var node = await KvNodeTests.StartAsync(_dataDir, settings))
+        {
+            Assert.False((await node.ProposeAsync<TxnResponse>(PutIfEqual("other", "differ", "swapped"))).Value!.Succeeded);
+            var keepsValue = new InternalRaftRequest { Put = new PutRequest { Key = TestRequests.Text("other"), IgnoreValue = true } };
+            Assert.True((await node.ProposeAsync<PutResponse>(keepsValue)).Ok);
+            await KvNodeTests.PutAsync(node, "other", "newest");
+        }
+
+        new DataFiles(_dataDir).DamageValue("other");
+        await using var restarted = await KvNodeTests.StartAsync(_dataDir, settings);
+        await restarted.CheckpointAsync(CancellationToken.None);
+        var root = restarted.PublishedState.Current;
+        Assert.Equal(("newest", 6), (TestRequests.Value(root, "other"), root.Kv.CurrentRevision));
+        Assert.Equal(KvError.ValueLost, ReadOld(restarted, "other", revision: 5));
+    }
+
+    /// <summary>Another value can have the same checksum.</summary>
+    [Fact]
+    public async Task A_start_does_not_guess_that_a_comparison_with_the_value_has_succeeded()
+    {
+        await WriteAsync();
+        await using (var node = await KvNodeTests.StartAsync(_dataDir))
+        {
+            Assert.True((await node.ProposeAsync<TxnResponse>(PutIfEqual("other", "intact", "swapped"))).Value!.Succeeded);
+        }
+
+        var segment = new DataFiles(_dataDir).DamageValue("other");
+        await using var damaged = await KvNodeTests.OpenAsync(_dataDir);
+        var exit = await damaged.Ended.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken);
+        Assert.Contains(Path.GetFileName(segment), exit.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -109,6 +166,7 @@ public sealed class LostValueNodeTests : IDisposable
 
         var refused = await Assert.ThrowsAsync<DamagedFileException>(() => KvNodeTests.OpenAsync(_dataDir));
         Assert.Equal(segment, Path.GetFullPath(refused.File));
+        Assert.Contains($"delete {refused.File}.damaged", refused.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Regression: the member stopped, and then refused to start on its damaged log.</summary>
@@ -118,27 +176,67 @@ public sealed class LostValueNodeTests : IDisposable
         const string Settings = "kv { store.value-memory-bytes = 64KiB, persistence.journal { segment-bytes = 128KiB, first-segment-bytes = 128KiB } }";
         await using (var node = await KvNodeTests.StartAsync(_dataDir, Settings))
         {
-            await KvNodeTests.PutAsync(node, "other", "intact");
-            await KvNodeTests.PutAsync(node, "k", "superseded");
-            await KvNodeTests.PutAsync(node, "k", "new");
-            for (var filler = 0; filler < 40; filler++)
-            {
-                await KvNodeTests.PutAsync(node, $"filler{filler}", new string('f', 10_000));
-            }
-
-            var keys = node.PublishedState.Current.Kv;
-            await Eventually.HoldsAsync(() => keys.Versions("k"u8.ToArray()).Last().InFile is not null);
-            FlipBit(keys.Versions("k"u8.ToArray()).Last().InFile!.Path, "superseded"u8);
-
+            var file = await DamageLoggedValueAsync(node);
             Assert.Equal(KvError.ValueLost, ReadOld(node, "k"));
             await Eventually.HoldsAsync(() => node.Setup.Member.Checkpoints.Segments.SavedIndex > 40);
-            var firstFile = Directory.GetFiles(Path.Combine(_dataDir, "member", "wal"), "*.kvwal").Min()!;
             Assert.True((await node.ProposeAsync<CompactionResponse>(TestRequests.Compact(4, physical: true))).Ok);
-            await Eventually.HoldsAsync(() => !File.Exists(firstFile));
+            await Eventually.HoldsAsync(() => !File.Exists(file));
         }
 
         await using var restarted = await KvNodeTests.StartAsync(_dataDir, Settings);
         Assert.Equal("new", TestRequests.Value(restarted.PublishedState.Current, "k"));
+    }
+
+    /// <summary>Regression: the log went on in the damaged file, so that the file stayed and every start was refused.</summary>
+    [Fact]
+    public async Task A_member_that_found_damage_in_the_newest_file_of_its_log_starts_again()
+    {
+        await using (var node = await KvNodeTests.StartAsync(_dataDir, InOneLogFile))
+        {
+            await DamageLoggedValueAsync(node);
+            Assert.Single(Directory.GetFiles(Path.Combine(_dataDir, "member", "wal"), "*.kvwal"));
+            Assert.Equal(KvError.ValueLost, ReadOld(node, "k"));
+        }
+
+        await using var restarted = await KvNodeTests.StartAsync(_dataDir, InOneLogFile);
+        Assert.Equal("new", TestRequests.Value(restarted.PublishedState.Current, "k"));
+        Assert.Equal((KvError.ValueLost, KvError.None), (ReadOld(restarted, "k"), ReadOld(restarted, "other")));
+    }
+
+    /// <summary>The file must go without a stop, a compaction or a write, because the process may be killed.</summary>
+    [Fact]
+    public async Task An_idle_member_deletes_a_damaged_file_of_its_log()
+    {
+        await using var node = await KvNodeTests.StartAsync(_dataDir, InOneLogFile);
+        var file = await DamageLoggedValueAsync(node);
+        Assert.Equal(KvError.ValueLost, ReadOld(node, "k"));
+        await Eventually.HoldsAsync(() => !File.Exists(file));
+    }
+
+    private static InternalRaftRequest PutIfEqual(string key, string expected, string value)
+    {
+        var request = TestRequests.Txn(key, value);
+        request.Txn.Compare.Add(new Compare { Key = TestRequests.Text(key), Target = Compare.Types.CompareTarget.Value, Value = TestRequests.Text(expected) });
+        return request;
+    }
+
+    /// <returns>The damaged file of the log.</returns>
+    private static async Task<string> DamageLoggedValueAsync(KvNode node)
+    {
+        await KvNodeTests.PutAsync(node, "other", "intact");
+        await KvNodeTests.PutAsync(node, "k", "superseded");
+        await KvNodeTests.PutAsync(node, "k", "new");
+        for (var filler = 0; filler < 40; filler++)
+        {
+            await KvNodeTests.PutAsync(node, $"filler{filler}", new string('f', 10_000));
+        }
+
+        var keys = node.PublishedState.Current.Kv;
+        await Eventually.HoldsAsync(() => keys.Versions("k"u8.ToArray()).Last().InFile is not null);
+        var file = keys.Versions("k"u8.ToArray()).Last().InFile!.Path;
+        Assert.EndsWith(".kvwal", file, StringComparison.Ordinal);
+        FlipBit(file, "superseded"u8);
+        return file;
     }
 
     private static void FlipBit(string path, ReadOnlySpan<byte> text)
@@ -149,30 +247,32 @@ public sealed class LostValueNodeTests : IDisposable
         RandomAccess.Write(file, [(byte)(text[0] ^ 1)], content.AsSpan().IndexOf(text));
     }
 
-    private static KvError ReadOld(KvNode node, string key)
+    private static KvError ReadOld(KvNode node, string key, long revision = 3)
     {
-        var query = new RangeQuery(KeyRange.One(TestRequests.Text(key).ToByteArray())) { Revision = 3 };
+        var query = new RangeQuery(KeyRange.One(TestRequests.Text(key).ToByteArray())) { Revision = revision };
         return VerifiedRange.Read(node.PublishedState.Current.Kv, query, keysOnly: false).Error;
     }
 
     /// <returns>The damaged segment, which both checkpoints list.</returns>
     private async Task<string> WriteAsync(string damagedKey)
     {
-        await using (var node = await KvNodeTests.StartAsync(_dataDir))
-        {
-            await KvNodeTests.PutAsync(node, "other", "intact");
-            await KvNodeTests.PutAsync(node, "k", "old");
-            for (var lease = 1; lease <= 3; lease++)
-            {
-                await node.CheckpointAsync(CancellationToken.None);
-                await node.ProposeAsync<LeaseGrantResponse>(TestRequests.Grant(lease, 600));
-            }
+        await WriteAsync();
+        return new DataFiles(_dataDir).DamageValue(damagedKey);
+    }
 
-            await KvNodeTests.PutAsync(node, "k", "new");
-            _supersedingIndex = node.PublishedState.Current.AppliedIndex;
-            Assert.InRange(node.Setup.Member.Checkpoints.Segments.SavedIndex, 1UL, _supersedingIndex - 1);
+    private async Task WriteAsync()
+    {
+        await using var node = await KvNodeTests.StartAsync(_dataDir);
+        await KvNodeTests.PutAsync(node, "other", "intact");
+        await KvNodeTests.PutAsync(node, "k", "old");
+        for (var lease = 1; lease <= 3; lease++)
+        {
+            await node.CheckpointAsync(CancellationToken.None);
+            await node.ProposeAsync<LeaseGrantResponse>(TestRequests.Grant(lease, 600));
         }
 
-        return new DataFiles(_dataDir).DamageValue(damagedKey);
+        await KvNodeTests.PutAsync(node, "k", "new");
+        _supersedingIndex = node.PublishedState.Current.AppliedIndex;
+        Assert.InRange(node.Setup.Member.Checkpoints.Segments.SavedIndex, 1UL, _supersedingIndex - 1);
     }
 }

@@ -3,6 +3,8 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
+using Kv.Actors.Model;
+using Kv.Gateway.Grpc;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Http2.Calls;
@@ -199,6 +201,9 @@ internal abstract partial class GrpcCall : ServerCallContext
         {
             case RpcException refusal:
                 End(refusal.Status);
+                break;
+            case LostValueException:                           // such as a previous value, which the encoder of a response reads
+                End(ErrorMap.Status(KvError.ValueLost));
                 break;
             case OperationCanceledException when Transport.IsClosed:
                 Finish(StatusCode.Cancelled);                  // an evicted client resumes a watch after a lost connection, but not after a status
