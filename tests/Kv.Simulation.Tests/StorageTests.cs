@@ -40,6 +40,10 @@ public class StorageTests
         HistoryDamage.Name, StorageEvents.WatchEndedByDamage, StorageEvents.CompactionForDamage);
 
     [Fact]
+    public void A_lone_member_that_is_stopped_right_after_it_lost_a_compared_value_starts_again() =>
+        Reaches(SimPlan.Damage with { Members = 1, Faults = FaultKinds.NoCopy | FaultKinds.Stops }, ComparedValueDamage.Name);
+
+    [Fact]
     public void A_cluster_migrates_from_format_1_under_all_faults() => Reaches(SimPlan.Update, StorageEvents.Format1Checkpoint, StorageEvents.Migration);
 
     private static void Reaches(SimPlan plan, params string[] wanted)

@@ -123,6 +123,11 @@ internal sealed class FaultInjector
             _makers.Add((90, _damage.Damage));                 // most attempts find a member that is down, or still has the previous damage
         }
 
+        if (kinds == (FaultKinds.NoCopy | FaultKinds.Stops))
+        {
+            _makers.Add((20, new ComparedValueDamage(world, random, Count).Begin));
+        }
+
         if (kinds.HasFlag(FaultKinds.Update))
         {
             _update = new RollingUpdate(world, random, Count);

@@ -137,7 +137,8 @@ internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int
     public void End()
     {
         _ended = true;
-        if (_last is not null && world.Members.Count == 1)
+        var hasDamage = _last is not null || world.Machines[0].HasHistoryDamage;
+        if (hasDamage && world.Members.Count == 1)
         {
             _history.AnswerAlarms();
         }
