@@ -216,9 +216,10 @@ internal sealed class NodeBootstrapper
         var log = Logging.GetLogger(system, nameof(LostValues));
         checkpoints.Segments.Lost = new LostValues(
             member.PublishedState, identity.Member, term => member.Status.Raft is { IsLeader: true } raft && raft.Term == term,
-            lost => log.Error("this member continues without a superseded value: {0}", lost))
+            error => log.Error("{0}", error))
         {
             IsSalvage = _host.SalvagesLog,
+            DamagedLog = checkpoints.Segments.DamagedLog,
         };
         return setup;
     }

@@ -91,6 +91,16 @@ public sealed class LostValueApiTests : IAsyncLifetime
         await AssertServesAsync();
     }
 
+    /// <summary>Clients repeat such a read on another member.</summary>
+    [Fact]
+    public async Task A_read_of_a_damaged_current_value_is_told_that_the_member_stops()
+    {
+        await _node.Kv.PutAsync(new PutRequest { Key = B("current"), Value = B("value") });
+        await DamageAsync("current");
+        await FailsAsync(StatusCode.Unavailable, "etcdserver: server stopped", _node.Kv.RangeAsync(new RangeRequest { Key = B("current") }));
+        Assert.True(_node.Node.Ended.IsCompleted);
+    }
+
     [Fact]
     public async Task The_hash_of_the_database_gets_the_error()
     {

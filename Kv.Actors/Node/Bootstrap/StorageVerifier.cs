@@ -61,7 +61,7 @@ internal static class StorageVerifier
             var replace = StartMessages.Replace(settings, identity?.Member.ToString() ?? "ID");
             var marker = SegmentDirectory.MarkerOf(damage.File);
             var checkAgain = StorageExtension.For(system).Disk.FileExists(marker)
-                ? $"If it is the only voter and the damaged value may have been overwritten or deleted, delete {marker} and start it again. "
+                ? $"If it is the only voter, you can delete {marker}, start it, and overwrite the key. If it stops again first, salvage its data as below. "
                 : "";
             throw new DamagedFileException(
                 damage.File, damage.Offset,

@@ -27,7 +27,9 @@ internal static class DamagedManifests
         CheckpointFile.Entry? usable = null;
         foreach (var entry in CheckpointFile.List(disk, directory, persistenceId))
         {
-            var damage = entry.HasSegments ? FindDamage(store, entry.Path, readsAllValues: tolerance.IsSalvage) : null;
+            // A checkpoint that the member could start from is given up only for one whose values are intact.
+            var readsAllValues = tolerance.IsSalvage || damaged.Exists(newer => tolerance.Accepts(store.Files, newer.Entry.Path));
+            var damage = entry.HasSegments ? FindDamage(store, entry.Path, readsAllValues) : null;
             if (damage is null)
             {
                 usable = entry;                                // the snapshot store verifies a file of format 1

@@ -16,21 +16,26 @@ namespace Kv.Actors.Snapshots;
 ///  no              superseded                                       the read fails, and the value is lost until a compaction removes it
 ///  no              current                                          the member stops, because the next write may depend on it
 ///  no              current, but the log is not completely applied   the read fails, and a later read decides
+///  no              current, but the log has a damaged file          the same, because a stop would lose the writes after the damage
 /// </code>
 /// Nothing is stored: after a restart, the start, the scrub or a read finds the damage again.
 /// </remarks>
 /// <param name="published">The member's state.</param>
 /// <param name="self">The member's id.</param>
 /// <param name="leadsIn">Whether the member is the leader in a term. A state of that term has all entries of the log that the member started with.</param>
-/// <param name="report">Logs a value that is found to be lost.</param>
+/// <param name="report">Logs an error.</param>
 internal sealed class LostValues(PublishedState published, NodeId self, Func<ulong, bool> leadsIn, Action<string> report)
 {
     private ImmutableDictionary<Revision, long> _supersededAt = ImmutableDictionary<Revision, long>.Empty;
+    private ImmutableHashSet<Revision> _current = [];          // found while the log had a damaged file
     private ImmutableList<KeyVersion> _assumedEqual = [];
     private long _savedRevision;
 
     /// <summary>Whether the node only salvages a stopped member's data, so that no failed read stops it.</summary>
     public bool IsSalvage { get; init; }
+
+    /// <summary>The damaged files of the log; null if no values are read from the log.</summary>
+    public DamagedLogFiles? DamagedLog { get; init; }
 
     /// <summary>The versions for which <see cref="TryAssumeEqual"/> has agreed.</summary>
     public IEnumerable<KeyVersion> AssumedEqual => Volatile.Read(ref _assumedEqual).Distinct();
@@ -48,13 +53,21 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
     public static string NameOf(KeyVersion version) =>
         string.Create(CultureInfo.InvariantCulture, $"revision {version.ModRevision} of key {RequestText.Of(version.Key)}");
 
+    /// <summary>Describes a failed read of a version's value.</summary>
+    public static string Unreadable(KeyVersion version, IOException failure) => $"{NameOf(version)} cannot be read: {failure.Message}";
+
     /// <summary>Says how many values are lost and which compaction removes them; null if there are none.</summary>
     public string? Describe() => Uncompacted() is { Count: > 0 } lost
         ? string.Create(CultureInfo.InvariantCulture, $"damaged values of old revisions on this member's disk: {lost.Count}; compact to revision {lost.Max()}")
         : null;
 
     /// <summary>Whether the value of a record is lost, and the member continues without it.</summary>
-    public bool Contains(Revision revision) => Volatile.Read(ref _supersededAt).ContainsKey(revision) && IsAlone(self, published.Current.Members);
+    public bool Contains(Revision revision)
+    {
+        var isPostponed = Volatile.Read(ref _current).Contains(revision) && DamagedLog?.Exist == true;
+        var isLost = isPostponed || Volatile.Read(ref _supersededAt).ContainsKey(revision);
+        return isLost && IsAlone(self, published.Current.Members);
+    }
 
     /// <summary>Whether a state has removed or superseded a lost value since the newest checkpoint. A replay of that write may need the value.</summary>
     public bool WantsCheckpoint(MvccRoot keys)
@@ -108,10 +121,16 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
             return null;
         }
 
-        if (IsSalvage || (root.Kv.SupersededAt(version) ?? knownSupersededAt) is not { } supersededAt)
+        if (IsSalvage)
         {
-            var stops = !IsSalvage && leadsIn(root.AppliedTerm);
-            return stops ? null : new LostValueException($"{NameOf(version)} cannot be read: {failure.Message}", path, failure);
+            return new LostValueException(Unreadable(version, failure), path, failure);
+        }
+
+        DamagedLog?.Report(path);
+        if ((root.Kv.SupersededAt(version) ?? knownSupersededAt) is not { } supersededAt)
+        {
+            var continues = TryPostpone(version, failure) || !leadsIn(root.AppliedTerm);
+            return continues ? new LostValueException(Unreadable(version, failure), path, failure) : null;
         }
 
         var message = string.Create(
@@ -119,7 +138,7 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
         var isNew = ImmutableInterlocked.TryAdd(ref _supersededAt, version.Revision, supersededAt);
         if (isNew && supersededAt > root.Kv.CompactRevision)
         {
-            report(message);
+            report($"this member continues without a superseded value: {message}");
         }
 
         return new LostValueException(message, path, failure);
@@ -134,6 +153,22 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
         }
 
         return IsSalvage;
+    }
+
+    /// <summary>Lets checkpoints take a damaged current value along, until the log has no damaged file.</summary>
+    private bool TryPostpone(KeyVersion version, IOException failure)
+    {
+        if (DamagedLog?.Exist != true)
+        {
+            return false;
+        }
+
+        if (ImmutableInterlocked.Update(ref _current, current => current.Add(version.Revision)))
+        {
+            report($"a current value is damaged. Overwrite or delete its key, or a later read stops this member: {Unreadable(version, failure)}");
+        }
+
+        return true;
     }
 
     private List<long> Uncompacted()

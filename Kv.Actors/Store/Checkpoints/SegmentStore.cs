@@ -183,7 +183,6 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <summary>Makes the next checkpoint write a segment again from the store. A value without another copy is lost: see <see cref="LostValues"/>.</summary>
     public void ReportDamage(string path)
     {
-        DamagedLog?.Report(path);
         lock (_gate)
         {
             _damaged.Add(Path.GetFileName(path));

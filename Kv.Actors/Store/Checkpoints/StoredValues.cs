@@ -30,7 +30,7 @@ internal sealed class StoredValues(IDiskFile file, SegmentStore store) : ValueFi
             var lost = store.Lost?.Accept(version, Path, failure, supersededAt);
             if (lost is null)
             {
-                store.Stop(Path, failure);
+                store.Stop(Path, new IOException(LostValues.Unreadable(version, failure), failure));
                 throw;
             }
 

@@ -74,6 +74,32 @@ public sealed class LostValueNodeTests : IDisposable
         Assert.Equal("swapped", TestRequests.Value(restarted.PublishedState.Current, "other"));
     }
 
+    /// <summary>Regression: only the newest checkpoint was small enough to have its values verified, so the start gave it up for the older one.</summary>
+    [Fact]
+    public async Task A_start_does_not_fall_back_to_a_checkpoint_with_the_same_damage()
+    {
+        const string Settings = "kv.store.value-memory-bytes = 4KiB";
+        await using (var node = await KvNodeTests.StartAsync(_dataDir, Settings))
+        {
+            await KvNodeTests.PutAsync(node, "other", "intact");
+            await node.CheckpointAsync(CancellationToken.None);
+            await KvNodeTests.PutAsync(node, "large", new string('v', 10_000));
+            await node.CheckpointAsync(CancellationToken.None);
+            await KvNodeTests.PutAsync(node, "large", "small");
+            Assert.True((await node.ProposeAsync<TxnResponse>(PutIfEqual("other", "intact", "swapped"))).Value!.Succeeded);
+            Assert.True((await node.ProposeAsync<CompactionResponse>(TestRequests.Compact(4, physical: true))).Ok);
+            await node.CheckpointAsync(CancellationToken.None);
+        }
+
+        foreach (var segment in new DataFiles(_dataDir).Find("*.kvseg").Where(static path => File.ReadAllBytes(path).AsSpan().IndexOf("intact"u8) >= 0))
+        {
+            FlipBit(segment, "intact"u8);
+        }
+
+        await using var restarted = await KvNodeTests.StartAsync(_dataDir, Settings);
+        Assert.Equal("swapped", TestRequests.Value(restarted.PublishedState.Current, "other"));
+    }
+
     /// <summary>The comparison has the value's length, so only the checksum shows that it fails.</summary>
     [Theory]
     [InlineData(InFiles)]
@@ -211,6 +237,31 @@ public sealed class LostValueNodeTests : IDisposable
         var file = await DamageLoggedValueAsync(node);
         Assert.Equal(KvError.ValueLost, ReadOld(node, "k"));
         await Eventually.HoldsAsync(() => !File.Exists(file));
+    }
+
+    /// <summary>Regression: the member stopped with a damaged log, so that a salvage lost all later writes.</summary>
+    [Fact]
+    public async Task A_damaged_current_value_in_the_log_costs_no_other_write()
+    {
+        await using (var node = await KvNodeTests.StartAsync(_dataDir, InOneLogFile))
+        {
+            var file = await DamageLoggedValueAsync(node);
+            FlipBit(file, "intact"u8);
+            var current = node.PublishedState.Current.Kv.Get("other"u8)!;
+            Assert.ThrowsAny<IOException>(() => current.ReadValue());
+            await Eventually.HoldsAsync(() => !node.Setup.Member.Checkpoints.Segments.DamagedLog!.Exist);
+            Assert.False(File.Exists(file));
+
+            Assert.ThrowsAny<IOException>(() => current.ReadValue());
+            var exit = await node.Ended.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken);
+            Assert.Contains("revision 2 of key \"other\"", exit.Reason, StringComparison.Ordinal);
+        }
+
+        Array.ForEach(new DataFiles(_dataDir).Find("*.damaged"), File.Delete);
+        await using var restarted = await KvNodeTests.StartAsync(_dataDir, InOneLogFile);
+        await KvNodeTests.PutAsync(restarted, "other", "replaced");
+        Assert.Equal(42, restarted.PublishedState.Current.Kv.Stats.Keys);
+        Assert.Equal("new", TestRequests.Value(restarted.PublishedState.Current, "k"));
     }
 
     private static InternalRaftRequest PutIfEqual(string key, string expected, string value)
