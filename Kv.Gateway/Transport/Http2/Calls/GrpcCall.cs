@@ -3,9 +3,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
-using Kv.Actors.Model;
-using Kv.Gateway.Grpc;
-using Kv.Persistence.Io;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Http2.Calls;
@@ -203,11 +200,8 @@ internal abstract partial class GrpcCall : ServerCallContext
             case RpcException refusal:
                 End(refusal.Status);
                 break;
-            case LostValueException:                           // such as a previous value, which the encoder of a response reads
-                End(ErrorMap.Status(KvError.ValueLost));
-                break;
-            case DamagedFileException:                         // any other damaged value stops the member
-                End(ErrorMap.Status(KvError.Stopped));
+            case var _ when _method.Observer.StatusOf(failure) is { } expected:
+                End(expected);
                 break;
             case OperationCanceledException when Transport.IsClosed:
                 Finish(StatusCode.Cancelled);                  // an evicted client resumes a watch after a lost connection, but not after a status

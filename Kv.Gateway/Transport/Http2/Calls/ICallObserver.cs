@@ -16,7 +16,10 @@ internal interface ICallObserver
     /// <summary>A response message was written.</summary>
     void Sent(int bytes);
 
-    /// <summary>A service threw an exception other than <see cref="RpcException"/>.</summary>
+    /// <summary>Returns the status for an expected exception other than <see cref="RpcException"/>; null for any other.</summary>
+    Status? StatusOf(Exception failure);
+
+    /// <summary>A service threw an unexpected exception.</summary>
     void Failed(Exception failure);
 
     /// <summary>A call has ended, and all work on it has finished.</summary>
