@@ -54,12 +54,7 @@ internal sealed class ComparedValueDamage(SimWorld world, Prng random, Action<st
         }
 
         count(Name, machine.Number);
-        world.Trace?.Write($"n{machine.Number} {path} at {newest.Place.Offset}");
-        machine.HasHistoryDamage = true;
-        machine.DamagedFiles.Add(Path.GetFileName(path));
-        var bytes = machine.Disk.ReadAll(path);
-        bytes[newest.Place.Offset] ^= (byte)(1 << random.NextInt(8));
-        machine.Disk.Overwrite(path, bytes);
+        HistoryDamage.FlipBit(world, machine, path, newest.Place.Offset, random);
         _ = newest.TryReadValue(out _);
         world.Timeline.After(TimeSpan.Zero, machine.Stop);
     }

@@ -14,6 +14,17 @@ internal sealed class HistoryDamage(SimWorld world, Prng random, Action<string, 
     /// <summary>The name under which the damage is counted.</summary>
     public const string Name = "damage: superseded value without a copy";
 
+    /// <summary>Flips a bit of a superseded value, and records that for the checkers.</summary>
+    public static void FlipBit(SimWorld world, SimMachine machine, string path, long offset, Prng random)
+    {
+        world.Trace?.Write($"n{machine.Number} {path} at {offset}");
+        machine.HasHistoryDamage = true;
+        machine.DamagedFiles.Add(Path.GetFileName(path));
+        var bytes = machine.Disk.ReadAll(path);
+        bytes[offset] ^= (byte)(1 << random.NextInt(8));
+        machine.Disk.Overwrite(path, bytes);
+    }
+
     /// <summary>Damages a value in most calls, if the plan allows that, and sometimes kills the member.</summary>
     /// <returns>The path of the segment; null if nothing was damaged.</returns>
     public string? TryDamage(SimMachine machine)
@@ -26,12 +37,7 @@ internal sealed class HistoryDamage(SimWorld world, Prng random, Action<string, 
 
         var (path, offset) = values[random.NextInt(values.Count)];
         count(Name, machine.Number);
-        world.Trace?.Write($"n{machine.Number} {path} at {offset}");
-        machine.HasHistoryDamage = true;
-        machine.DamagedFiles.Add(Path.GetFileName(path));
-        var bytes = machine.Disk.ReadAll(path);
-        bytes[offset] ^= (byte)(1 << random.NextInt(8));
-        machine.Disk.Overwrite(path, bytes);
+        FlipBit(world, machine, path, offset, random);
         if (random.NextBool(0.3))
         {
             machine.Kill();
