@@ -138,13 +138,8 @@ internal sealed class WalLog : IDisposable
     }
 
     /// <summary>Makes the next batch begin a new segment if a segment is the current one, so that it can be removed. Safe from any thread.</summary>
-    public void EndSegment(long sequence)
-    {
-        lock (_ends)
-        {
-            Interlocked.Exchange(ref _endedSequence, Math.Max(_endedSequence, sequence));
-        }
-    }
+    /// <param name="sequence">Not lower than in an earlier call.</param>
+    public void EndSegment(long sequence) => Interlocked.Exchange(ref _endedSequence, sequence);
 
     /// <summary>Writes the length and type that <see cref="Commit"/> needs into a record's first bytes.</summary>
     public static void Place(Span<byte> record, int length, byte type)
