@@ -33,6 +33,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     private readonly ApplyDurationMetrics _times;
     private readonly AlarmMetrics _alarmMetrics;
     private List<Proposal> _answered = [];
+    private Proposal? _applying;                               // no longer in the table, and not yet in _answered
     private IActorRef _raft = ActorRefs.Nobody;
     private ulong _appliedTerm;
     private bool _hasUnreportedState;                          // of a snapshot or a compaction during the recovery
@@ -109,7 +110,8 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     /// <inheritdoc/>
     protected override void PostStop()
     {
-        foreach (var proposal in _compaction.TakeWaiting())
+        _applying?.Fail(KvError.Stopped);
+        foreach (var proposal in _answered.Concat(_compaction.TakeWaiting()))
         {
             proposal.Fail(KvError.Stopped);
         }
@@ -300,6 +302,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
 
         // A request proposed on this member is still available in decoded form. All other members decode its bytes.
         var proposal = _setup.Member.Waiting.Take(RequestIds.Read(entry.Data), entry.Data.Span);
+        _applying = proposal;
         var request = proposal?.Request ?? RequestReader.ReadInPlace(entry.Data);
         if (request.Compaction is { } compaction)
         {
@@ -344,6 +347,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
             return ended;
         }
 
+        _applying = null;
         proposal.Turn?.Measured = took;
         proposal.Answer(applied.Response, applied.Error);
         if (request.BodyCase == InternalRaftRequest.BodyOneofCase.Compaction && request.Compaction.Physical && applied.Error == KvError.None)
