@@ -86,8 +86,9 @@ public sealed class LostStateException(string what, string dataDir, string? walD
         $"{what}. This member's data is incomplete, so it would lose acknowledged writes: mount or restore the missing part. If that part is lost, "
         + "save the remaining data, which may be the only copy: "
         + $"{RecoveryAdvice.Save(dataDir, walDir)}. Then, if the other members of the cluster are serving, replace this member: "
-        + $"{RecoveryAdvice.Replace(dataDir, walDir)}. If it is the only member, start it once with "
-        + "--force-new-cluster: it continues from its newest checkpoint and loses all later writes", inner)
+        + $"{RecoveryAdvice.Replace(dataDir, walDir)}. If it is the only member, restore the saved file: "
+        + $"{RecoveryAdvice.Restore(dataDir, walDir, $"{dataDir}/saved.db")}. "
+        + "If it has a checkpoint, you can instead start it once with --force-new-cluster, which loses all later writes", inner)
 {
     /// <summary>The missing part, without advice on what to do about it.</summary>
     public string What { get; } = what;

@@ -37,6 +37,21 @@ public static class WalDirectory
     /// <exception cref="DamagedFileException">A segment in the middle is missing.</exception>
     public static IReadOnlyList<long> Segments(IDisk disk, string directory)
     {
+        var found = SegmentsWithGaps(disk, directory);
+        for (var i = 1; i < found.Count; i++)
+        {
+            if (found[i] != found[i - 1] + 1)
+            {
+                throw new DamagedFileException(SegmentPath(directory, found[i - 1] + 1), 0, "the file is missing, though later segments exist");
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Like <see cref="Segments"/>, but accepts missing segments.</summary>
+    internal static List<long> SegmentsWithGaps(IDisk disk, string directory)
+    {
         var found = new List<long>();
         foreach (var name in disk.List(directory))
         {
@@ -52,14 +67,6 @@ public static class WalDirectory
         }
 
         found.Sort();
-        for (var i = 1; i < found.Count; i++)
-        {
-            if (found[i] != found[i - 1] + 1)
-            {
-                throw new DamagedFileException(SegmentPath(directory, found[i - 1] + 1), 0, "the file is missing, though later segments exist");
-            }
-        }
-
         return found;
     }
 

@@ -71,6 +71,26 @@ internal sealed class WalSegment : IDisposable
         }
     }
 
+    /// <summary>Opens a segment, also if its header is damaged or its size is wrong.</summary>
+    /// <param name="previousCrc">The seed of the chain, for a damaged header.</param>
+    /// <param name="stored">The header in the file; null if it is damaged.</param>
+    public static WalSegment OpenUnverified(IDisk disk, string directory, long sequence, uint previousCrc, out SegmentHeader? stored)
+    {
+        var file = disk.Open(WalDirectory.SegmentPath(directory, sequence), DiskOpen.Read);
+        try
+        {
+            Span<byte> bytes = stackalloc byte[SegmentHeader.Bytes];
+            var read = file.Read(bytes, 0);
+            stored = SegmentHeader.Read(bytes[..read], out var header, out _) is null ? header : null;
+            return new WalSegment(file, header with { Sequence = sequence, Size = file.Length, PreviousCrc = stored?.PreviousCrc ?? previousCrc });
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
+    }
+
     /// <summary>Moves to a record found before.</summary>
     public void Seek(in WalPosition position) => Next = position;
 

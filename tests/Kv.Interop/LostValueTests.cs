@@ -115,6 +115,40 @@ public sealed class LostValueTests : IDisposable
         Assert.Equal("k\nnew\nlater\nwritten\nother\nswapped\n", await CtlAsync(restored, "get", "", "--prefix", "--rev=7"));
     }
 
+    /// <summary>Regression: the snapshot had only the checkpoint, and the log was called an old copy.</summary>
+    [InteropFact("etcdctl")]
+    public async Task A_salvage_keeps_all_writes_if_a_checkpoint_covers_the_damage_in_the_log()
+    {
+        await using var member = await KvServer.StartAsync();
+        await WriteAsync(member);
+        await member.KillAsync();
+        var log = Assert.Single(Directory.GetFiles(Path.Combine(member.DataDir, "member", "wal"), "*.kvwal"));
+        var bytes = await File.ReadAllBytesAsync(log, TestContext.Current.CancellationToken);
+        bytes[bytes.AsSpan().IndexOf("intact"u8)] ^= 1;
+        await File.WriteAllBytesAsync(log, bytes, TestContext.Current.CancellationToken);
+
+        var salvage = await SaveAsync(member);
+        Assert.EndsWith("revision 4, 2 keys\n", salvage.Succeeded(), StringComparison.Ordinal);
+        Assert.Contains("this damage costs no write", salvage.Error, StringComparison.Ordinal);
+
+        await using var restored = await KvServer.StartAsync($"--restore-from={Saved}", "--restore-bump-revision=false");
+        Assert.Equal("k\nnew\nother\nintact\n", await CtlAsync(restored, "get", "", "--prefix"));
+    }
+
+    /// <summary>Regression: the error advised a salvage of the command's own temporary copy.</summary>
+    [InteropFact("etcdctl")]
+    public async Task A_salvage_without_a_readable_event_or_a_checkpoint_advises_a_backup()
+    {
+        await using var member = await KvServer.StartAsync();
+        await member.KillAsync();
+        var log = Assert.Single(Directory.GetFiles(Path.Combine(member.DataDir, "member", "wal"), "*.kvwal"));
+        await File.WriteAllBytesAsync(log, new byte[4096], TestContext.Current.CancellationToken);
+
+        var salvage = await SaveAsync(member);
+        Assert.Equal(1, salvage.ExitCode);
+        Assert.Contains("there is no checkpoint, so restore a backup", salvage.Output, StringComparison.Ordinal);
+    }
+
     private static async Task TxnAsync(KvServer member, string condition, string request)
     {
         var result = await Command.RunAsync("etcdctl", ["--endpoints", member.Endpoint, "txn"], input: $"{condition}\n\n{request}\n\n\n");

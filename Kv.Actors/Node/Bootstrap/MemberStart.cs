@@ -122,7 +122,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
     {
         if (host.SalvagesLog)
         {
-            StorageVerifier.Salvage(system, _directory);
+            StorageVerifier.Salvage(system, _directory, identity);
         }
 
         try
@@ -226,7 +226,8 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         SetAsideData.RequireRoom(disk, _directory, old.Identity?.Lineage ?? Lineage.None);
         peers.Add(old.Identity?.Members ?? []);
         var lastCopy = old.MayBeLastCopy ? old.Identity : null;
-        var identity = await new Readmission(_settings, peers, host, _log).RunAsync(reason, lastCopy).ConfigureAwait(false);
+        var damagedFile = (_facts.Log?.Failure as DamagedFileException)?.File;
+        var identity = await new Readmission(_settings, peers, host, _log).RunAsync(reason, lastCopy, damagedFile).ConfigureAwait(false);
         SetAsideData.DeleteReplicated(disk, _directory, identity.Lineage);
         SetAsideData.SetAside(disk, _directory);
         IdentityFile.Write(disk, _directory.Root, identity);

@@ -26,8 +26,9 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
     /// <summary>Asks, and waits for the new id.</summary>
     /// <param name="reason">Why the member has no usable data.</param>
     /// <param name="old">The identity of data that is still here and may be the last copy; null without such data.</param>
+    /// <param name="damagedFile">The file that makes the data unusable, if there is one.</param>
     /// <exception cref="InvalidDataException">There is no other member, or the cluster has not admitted this one in time; the message says why.</exception>
-    public async Task<MemberIdentity> RunAsync(string reason, MemberIdentity? old = null)
+    public async Task<MemberIdentity> RunAsync(string reason, MemberIdentity? old = null, string? damagedFile = null)
     {
         var save = RecoveryAdvice.Save(settings.DataDir, settings.WalDir);
         var isAlone = peers.Others.Count == 0;
@@ -39,7 +40,10 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
 
         if (isAlone)
         {
-            throw new InvalidDataException($"{reason}. There is no other member that could repair this one. To save what is left: {save}");
+            var overwrite = damagedFile is null ? "" : StartMessages.OverwriteDamagedKey(host.Disk, damagedFile);
+            var restore = RecoveryAdvice.Restore(settings.DataDir, settings.WalDir, $"{settings.DataDir}/saved.db");
+            throw new InvalidDataException(
+                $"{reason}. There is no other member that could repair this one. {overwrite}To save what is left: {save}. To continue with that: {restore}");
         }
 
         log.Warning("this member asks the cluster to admit it without data: {0}", reason);

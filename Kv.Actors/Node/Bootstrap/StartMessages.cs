@@ -3,6 +3,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Settings;
+using Kv.Persistence.Incremental;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
@@ -90,6 +91,16 @@ internal static class StartMessages
     /// <summary>A member's release does not support replicas.</summary>
     public static string ReplicaNeedsUpdate(string member) =>
         $"--replica needs release {DataVersion.FirstReleaseOf(DataVersion.HasReplicas)} or later on all members: update member {member} first";
+
+    /// <summary>Returns advice for the only voter after a read of a damaged value has stopped it; empty for other damage.</summary>
+    public static string OverwriteDamagedKey(IDisk disk, string file)
+    {
+        var marker = SegmentDirectory.MarkerOf(file);
+        return disk.FileExists(marker)
+            ? $"If it is the only voter, you can delete {marker}, start it without backups, and overwrite the key that it logged when it stopped. "
+                + "If it stops again first, salvage its data as below. "
+            : "";
+    }
 
     /// <summary>The commands that replace this member with a new one of the same kind.</summary>
     /// <param name="member">Its id.</param>

@@ -4,11 +4,10 @@ using Kv.Actors.Membership;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
-using Kv.Persistence.Incremental;
+using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Io;
 using Kv.Persistence.Journal;
 using Kv.Persistence.Plugins;
-using Kv.Persistence.Wal;
 
 namespace Kv.Actors.Bootstrap;
 
@@ -39,18 +38,17 @@ internal static class StorageVerifier
     {
         var storage = StorageExtension.For(system);
         var checkpoints = ICheckpointStore.For(storage.Disk, directory.SnapPath, RaftActor.Id, settings.StoreFiles);
-        var tolerance = new DamageTolerance(identity?.Member, isSalvage);
-        var log = OpenLog(system, settings, directory, identity, checkpoints, tolerance);
-        VerifyCheckpoints(system, settings, identity, checkpoints, tolerance, Math.Max(storage.Log!.DeletedTo(RaftActor.Id), log.After));
+        var log = OpenLog(system, settings, directory, identity, checkpoints, isSalvage);
+        VerifyCheckpoints(system, settings, identity, checkpoints, isSalvage, Math.Max(storage.Log!.DeletedTo(RaftActor.Id), log.After));
         return log;
     }
 
     private static void VerifyCheckpoints(
-        ActorSystem system, KvSettings settings, MemberIdentity? identity, ICheckpointStore checkpoints, DamageTolerance tolerance, long leastSequenceNr)
+        ActorSystem system, KvSettings settings, MemberIdentity? identity, ICheckpointStore checkpoints, bool isSalvage, long leastSequenceNr)
     {
         try
         {
-            foreach (var warning in checkpoints.SetDamagedAside(leastSequenceNr, tolerance))
+            foreach (var warning in checkpoints.SetDamagedAside(leastSequenceNr, new DamageTolerance(identity?.Member, isSalvage)))
             {
                 Logging.GetLogger(system, nameof(StorageVerifier)).Warning("{0}", warning);
             }
@@ -59,10 +57,7 @@ internal static class StorageVerifier
         {
             StorageExtension.For(system).TakeLog()?.Dispose();
             var replace = StartMessages.Replace(settings, identity?.Member.ToString() ?? "ID");
-            var marker = SegmentDirectory.MarkerOf(damage.File);
-            var checkAgain = StorageExtension.For(system).Disk.FileExists(marker)
-                ? $"If it is the only voter, you can delete {marker}, start it, and overwrite the key. If it stops again first, salvage its data as below. "
-                : "";
+            var checkAgain = StartMessages.OverwriteDamagedKey(StorageExtension.For(system).Disk, damage.File);
             throw new DamagedFileException(
                 damage.File, damage.Offset,
                 $"{damage.Reason}. This member has no other copy of its content. {checkAgain}"
@@ -76,7 +71,7 @@ internal static class StorageVerifier
     }
 
     private static DiskFacts.OpenedLog OpenLog(
-        ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity, ICheckpointStore checkpoints, DamageTolerance tolerance)
+        ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity, ICheckpointStore checkpoints, bool isSalvage)
     {
         var storage = StorageExtension.For(system);
         var config = system.Settings.Config.GetConfig("kv.persistence.journal");
@@ -106,6 +101,11 @@ internal static class StorageVerifier
             }
 
             storage.TakeLog()?.Dispose();
+            if (newest == 0 && isSalvage)
+            {
+                throw new InvalidDataException($"the log is unusable and there is no checkpoint, so restore a backup: {Reason(lost)}");
+            }
+
             if (newest == 0)
             {
                 throw new InvalidDataException(
@@ -114,7 +114,7 @@ internal static class StorageVerifier
                     + $"If that fails too, restore a backup: {RecoveryAdvice.Restore(directory.Root, directory.WalPath, settings.Backup.Directory)}");
             }
 
-            VerifyCheckpoints(system, settings, identity, checkpoints, tolerance, long.MaxValue);    // before the log is given up for the newest one
+            VerifyCheckpoints(system, settings, identity, checkpoints, isSalvage, long.MaxValue);    // before the log is given up for the newest one
             SetAsideData.SetLogAside(storage.Disk, directory);
             storage.Log = WalJournal.OpenLog(system, config, null);
             Warn(system, lost, $"this member continues from its newest checkpoint, of event {newest}, and later writes are lost");
@@ -122,32 +122,33 @@ internal static class StorageVerifier
         }
     }
 
-    /// <summary>Truncates the log of a copy at the damage, so that the records before it can be read.</summary>
-    public static void Salvage(ActorSystem system, DataDirectory directory)
+    /// <summary>Replaces a copy's log, if it is damaged, with the intact part that continues from the newest checkpoint.</summary>
+    public static void Salvage(ActorSystem system, DataDirectory directory, MemberIdentity? identity)
     {
         var disk = StorageExtension.For(system).Disk;
+        var config = system.Settings.Config.GetConfig("kv.persistence.journal");
         try
         {
-            WalJournal.OpenLog(system, system.Settings.Config.GetConfig("kv.persistence.journal"), null).Dispose();
+            WalJournal.OpenLog(system, config, null).Dispose();
         }
         catch (DamagedFileException damaged)
         {
-            if (damaged.Offset <= SegmentHeader.Bytes || !disk.FileExists(damaged.File))
+            var checkpoint = CheckpointFile.List(disk, directory.SnapPath, RaftActor.Id) is [var newest, ..] ? newest.SequenceNr : 0;
+            var salvage = new JournalSalvage(disk, directory.WalPath, WalJournal.OptionsOf(config), RaftActor.Id, identity?.Log);
+            if (salvage.Find(checkpoint) is not { } events)
             {
-                return;                                        // the segment has no readable record, but the previous segment requires it
+                return;                                        // the start continues from the checkpoint, and says so
             }
 
-            foreach (var later in disk.List(directory.WalPath).Where(name => name.EndsWith(".kvwal", StringComparison.Ordinal)
-                && string.CompareOrdinal(name, Path.GetFileName(damaged.File)) > 0))
+            salvage.Keep(events);
+            if (events.IsComplete)
             {
-                disk.Delete($"{directory.WalPath}/{later}");
+                Logging.GetLogger(system, nameof(StorageVerifier)).Warning("this damage costs no write: {0}", damaged.Message);
             }
-
-            using var segment = disk.Open(damaged.File, DiskOpen.Write);
-            var length = segment.Length;
-            segment.SetLength(damaged.Offset);
-            segment.SetLength(length);
-            Warn(system, damaged, "the log is read up to the damage, and later writes are missing");
+            else
+            {
+                Warn(system, damaged, "the log is read up to the damage, and later writes are missing");
+            }
         }
     }
 

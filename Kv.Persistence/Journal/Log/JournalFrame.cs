@@ -89,6 +89,20 @@ public readonly record struct JournalFrame(
         return (BinaryPrimitives.ReadInt64LittleEndian(rest), BinaryPrimitives.ReadInt64LittleEndian(rest[8..]));
     }
 
+    /// <summary>Reads the rest of a record of events, and returns their lowest and highest number.</summary>
+    internal static (long First, long Last) NumbersOf(ReadOnlySpan<byte> frames)
+    {
+        var (first, last) = (long.MaxValue, 0L);
+        while (frames.Length > 0)
+        {
+            var number = Skip(ref frames);
+            first = Math.Min(first, number);
+            last = Math.Max(last, number);
+        }
+
+        return (first, last);
+    }
+
     /// <summary>Appends this frame with its payload.</summary>
     public void Write(IBufferWriter<byte> target, ReadOnlySpan<byte> payload)
     {

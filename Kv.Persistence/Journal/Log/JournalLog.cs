@@ -203,13 +203,7 @@ public sealed class JournalLog : IDisposable
         switch (type)
         {
             case JournalRecordType.Events:
-                var (first, last) = (long.MaxValue, 0L);
-                while (record.Length > 0)
-                {
-                    var number = JournalFrame.Skip(ref record);
-                    (first, last) = (Math.Min(first, number), Math.Max(last, number));
-                }
-
+                var (first, last) = JournalFrame.NumbersOf(record);
                 index.Add(id, first, last, position);
                 break;
             case JournalRecordType.Deletion:
