@@ -146,6 +146,9 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>The revision of the compaction that removes all of these values; 0 if there are none.</summary>
     internal long LostValuesEnd => _setup.Member.Checkpoints.Segments.Lost?.End ?? 0;
 
+    /// <inheritdoc cref="Snapshots.LostValues.HasCurrent"/>
+    internal bool HasDamagedKey => _setup.Member.Checkpoints.Segments.Lost?.HasCurrent == true;
+
     /// <summary>The earlier states that the continuous backup holds; null without one.</summary>
     internal IPastStates? PastStates => ContinuousBackup.PastStates;
 

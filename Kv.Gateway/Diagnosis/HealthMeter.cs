@@ -95,6 +95,7 @@ internal sealed class HealthMeter
         health.LateTickSeconds = node.Status.TickDelays.LateSeconds(MonotonicTime.Now(_context.Clock));
         health.Extensions.Add(node.ExtensionServices.Problems.Select(FiguresOf));
         health.LostValuesEnd = node.LostValuesEnd;
+        health.HasDamagedKey = node.HasDamagedKey;
         health.WriteOverload = FiguresOf(node.Gate.WriteOverload);
         health.ReadOverload = FiguresOf(node.Gate.ReadOverload);
         health.HasBackup = settings.Backup.Directory.Length > 0 || settings.ContinuousBackup.To.Length > 0;

@@ -86,7 +86,8 @@ public sealed class LostValueApiTests : IAsyncLifetime
         await DamageAsync("current");
 
         var delete = new DeleteRangeRequest { Key = B("current"), PrevKv = true };
-        await Assert.ThrowsAsync<RpcException>(() => _node.Kv.DeleteRangeAsync(delete).ResponseAsync.WaitAsync(ServiceHost.Patience));
+        var failure = await Assert.ThrowsAsync<RpcException>(() => _node.Kv.DeleteRangeAsync(delete).ResponseAsync.WaitAsync(ServiceHost.Patience));
+        Assert.Equal(StatusCode.Unavailable, failure.StatusCode);
         Assert.Empty((await _node.Kv.RangeAsync(new RangeRequest { Key = B("current") })).Kvs);
         await AssertServesAsync();
     }
@@ -99,6 +100,37 @@ public sealed class LostValueApiTests : IAsyncLifetime
         await DamageAsync("current");
         await FailsAsync(StatusCode.Unavailable, "etcdserver: server stopped", _node.Kv.RangeAsync(new RangeRequest { Key = B("current") }));
         Assert.True(_node.Node.Ended.IsCompleted);
+    }
+
+    [Fact]
+    public async Task A_snapshot_that_finds_a_damaged_current_value_is_told_that_the_member_stops()
+    {
+        await _node.Kv.CompactAsync(new CompactionRequest { Revision = 3, Physical = true });
+        await _node.Kv.PutAsync(new PutRequest { Key = B("current"), Value = B("value") });
+        await DamageAsync("current");
+        using var stream = _node.Maintenance.Snapshot(new SnapshotRequest());
+        var (code, _) = await FailureOfAsync(stream.ResponseStream);
+        Assert.Equal(StatusCode.Unavailable, code);
+    }
+
+    /// <summary>Regression: the answer was empty, and the log had an unhandled exception.</summary>
+    [Fact]
+    public async Task A_read_through_Consul_s_API_is_told_that_the_member_stops()
+    {
+        var url = $"http://127.0.0.1:{FreePorts.Next()}";
+        await using var member = new Member("--enable-consul", $"--listen-consul-urls={url}", "--listen-consul-dns=");
+        await member.InitializeAsync();
+        using var http = new HttpClient { Timeout = ServiceHost.Patience };
+        var key = new Uri($"{url}/v1/kv/current");
+        using var value = new StringContent("value");
+        using var put = await http.PutAsync(key, value);
+        put.EnsureSuccessStatusCode();
+        await member.Node.CheckpointAsync(CancellationToken.None);
+        await Eventually.HoldsAsync(() => member.Node.PublishedState.Current.Kv.Get("consul/kv/current"u8)?.InFile is not null);
+        new DataFiles(member.Node.Settings.DataDir).DamageValue("consul/kv/current");
+
+        using var read = await http.GetAsync(key);
+        Assert.Equal((500, "etcdserver: server stopped"), ((int)read.StatusCode, await read.Content.ReadAsStringAsync()));
     }
 
     [Fact]
@@ -207,5 +239,6 @@ public sealed class LostValueApiTests : IAsyncLifetime
         Assert.Equal(B("new"), put.PrevKv.Value);
     }
 
-    private sealed class Member() : NodeHost("kv.store { value-memory-bytes = 0, scrub-bytes-per-second = 0 }", "--enable-v2");
+    private sealed class Member(params string[] flags)
+        : NodeHost("kv.store { value-memory-bytes = 0, scrub-bytes-per-second = 0 }", ["--enable-v2", .. flags]);
 }

@@ -27,7 +27,7 @@ namespace Kv.Actors.Snapshots;
 internal sealed class LostValues(PublishedState published, NodeId self, Func<ulong, bool> leadsIn, Action<string> report)
 {
     private ImmutableDictionary<Revision, long> _supersededAt = ImmutableDictionary<Revision, long>.Empty;
-    private ImmutableHashSet<Revision> _current = [];          // found while the log had a damaged file
+    private ImmutableDictionary<Revision, byte[]> _current = ImmutableDictionary<Revision, byte[]>.Empty;    // keys, found while the log had a damaged file
     private ImmutableList<KeyVersion> _assumedEqual = [];
     private long _savedRevision;
 
@@ -45,6 +45,9 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
 
     /// <summary>The revision of the compaction that removes all lost values; 0 if there are none.</summary>
     public long End => Uncompacted().DefaultIfEmpty().Max();
+
+    /// <summary>Whether a key still has a value that was found to be damaged. The next read of it may stop the member.</summary>
+    public bool HasCurrent => Volatile.Read(ref _current).Any(value => published.Current.Kv.Get(value.Value)?.Revision == value.Key);
 
     /// <summary>Whether no other member can replace a member's data. A learner cannot admit it again, and a voter that has not started has no data.</summary>
     public static bool IsAlone(NodeId self, MemberSet members) => !members.All.Any(other => other.Id != self && !other.IsLearner && other.Name.Length > 0);
@@ -64,7 +67,7 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
     /// <summary>Whether the value of a record is lost, and the member continues without it.</summary>
     public bool Contains(Revision revision)
     {
-        var isPostponed = Volatile.Read(ref _current).Contains(revision) && DamagedLog?.Exist == true;
+        var isPostponed = Volatile.Read(ref _current).ContainsKey(revision) && DamagedLog?.Exist == true;
         var isLost = isPostponed || Volatile.Read(ref _supersededAt).ContainsKey(revision);
         return isLost && IsAlone(self, published.Current.Members);
     }
@@ -163,7 +166,7 @@ internal sealed class LostValues(PublishedState published, NodeId self, Func<ulo
             return false;
         }
 
-        if (ImmutableInterlocked.Update(ref _current, current => current.Add(version.Revision)))
+        if (ImmutableInterlocked.TryAdd(ref _current, version.Revision, version.Key))
         {
             report($"a current value is damaged. Overwrite or delete its key, or a later read stops this member: {Unreadable(version, failure)}");
         }

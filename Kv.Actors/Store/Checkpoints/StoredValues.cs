@@ -31,7 +31,7 @@ internal sealed class StoredValues(IDiskFile file, SegmentStore store) : ValueFi
             if (lost is null)
             {
                 store.Stop(Path, new IOException(LostValues.Unreadable(version, failure), failure));
-                throw;
+                throw failure as DamagedFileException ?? new DamagedFileException(Path, offset, failure.Message, failure);
             }
 
             if (!wasKnown && HasLost(version))

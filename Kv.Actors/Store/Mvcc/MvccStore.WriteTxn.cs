@@ -62,7 +62,7 @@ public sealed partial class MvccStore
         {
             RequireOpen();
 
-            // A damaged value stops the member before another version depends on it. A replay continues, because a later write may supersede both.
+            // The read finds damage before another version depends on the value. If the member continues, both versions fail their checksum.
             _ = newest.TryReadValue(out _);
             var (holder, offset) = newest.Place;
             _store.Put(newest.Key, new ValuePlace(holder, offset, newest.ValueLength, newest.Checksum), new Revision(_begin + 1, _changes++), lease);

@@ -11,7 +11,9 @@ internal static class AlarmRules
     public static IEnumerable<Finding> Find(ClusterFacts cluster)
     {
         var withLosses = cluster.Members.Where(static member => member.Health.LostValuesEnd > 0);
-        return cluster.Alarms.Select(alarm => Explain(cluster, alarm)).Concat(withLosses.Select(LostValues));
+        var withDamagedKeys = cluster.Members.Where(static member => member.Health.HasDamagedKey);
+        var alarms = cluster.Alarms.Select(alarm => Explain(cluster, alarm));
+        return alarms.Concat(withDamagedKeys.Select(DamagedKey)).Concat(withLosses.Select(LostValues));
     }
 
     public static Finding Explain(ClusterFacts cluster, AlarmMember alarm)
@@ -83,6 +85,13 @@ internal static class AlarmRules
     }
 
     private static string Removal(MemberFacts member) => $"etcdctl member remove {member.Id}";
+
+    private static Finding DamagedKey(MemberFacts member) => new(
+        "key-damaged", Severity.Failure, $"{member.Name} has a key whose current value is damaged, and a read of it can stop the member.",
+        "Overwrite or delete the key, which the member's log names after \"a current value is damaged\". Then check the disk.")
+    {
+        Member = member.Name,
+    };
 
     private static Finding LostValues(MemberFacts member) => new(
         "value-lost", Severity.Failure, $"{member.Name} has lost values of old revisions, so snapshots and backups fail.",

@@ -7,6 +7,7 @@ using Kv.Gateway.Consul.Health;
 using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
+using Kv.Persistence.Io;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Consul;
@@ -156,6 +157,11 @@ internal sealed class ConsulApi : IAsyncDisposable
             }
 
             return refused.Answer;
+        }
+        catch (IOException unreadable) when (unreadable is LostValueException or DamagedFileException)
+        {
+            var error = unreadable is LostValueException ? KvError.ValueLost : KvError.Stopped;
+            return ConsulRefusal.Of(error).Answer;
         }
     }
 

@@ -193,6 +193,10 @@ public sealed class LostValueNodeTests : IDisposable
         var refused = await Assert.ThrowsAsync<DamagedFileException>(() => KvNodeTests.OpenAsync(_dataDir));
         Assert.Equal(segment, Path.GetFullPath(refused.File));
         Assert.Contains($"delete {refused.File}.damaged", refused.Message, StringComparison.Ordinal);
+
+        var alone = await Assert.ThrowsAsync<InvalidDataException>(() => KvNodeTests.OpenAsync(_dataDir, "kv.cluster.manage = on"));
+        Assert.Contains($"delete {refused.File}.damaged", alone.Message, StringComparison.Ordinal);
+        Assert.Contains("--restore-from", alone.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Regression: the member stopped, and then refused to start on its damaged log.</summary>
@@ -262,6 +266,49 @@ public sealed class LostValueNodeTests : IDisposable
         await KvNodeTests.PutAsync(restarted, "other", "replaced");
         Assert.Equal(42, restarted.PublishedState.Current.Kv.Stats.Keys);
         Assert.Equal("new", TestRequests.Value(restarted.PublishedState.Current, "k"));
+    }
+
+    /// <summary>Regression: <c>status</c> said "ok", although the next read would stop the member.</summary>
+    [Fact]
+    public async Task A_damaged_current_value_in_the_log_is_reported_until_its_key_is_overwritten()
+    {
+        await using var node = await KvNodeTests.StartAsync(_dataDir, InOneLogFile);
+        FlipBit(await DamageLoggedValueAsync(node), "intact"u8);
+        var current = node.PublishedState.Current.Kv.Get("other"u8)!;
+        Assert.Throws<LostValueException>(() => current.ReadValue());
+        Assert.True(node.HasDamagedKey);
+
+        await KvNodeTests.PutAsync(node, "other", "replaced");
+        Assert.False(node.HasDamagedKey);
+    }
+
+    /// <summary>Regression: the store had taken the caller out of the table of waiting ones, so nobody answered it.</summary>
+    [Fact]
+    public async Task A_write_that_stops_the_member_is_answered()
+    {
+        await WriteAsync(damagedKey: "other");
+        await using var node = await KvNodeTests.StartAsync(_dataDir, InFiles);
+        var write = node.ProposeAsync<TxnResponse>(PutIfEqual("other", "intact", "swapped"));
+        var outcome = await write.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken);
+        Assert.Equal(KvError.Stopped, outcome.Error);
+    }
+
+    /// <summary>The new version has the same damaged bytes, and must not get a checksum that fits them.</summary>
+    [Fact]
+    public async Task A_put_that_keeps_a_damaged_value_of_the_log_does_not_make_it_readable()
+    {
+        await using (var node = await KvNodeTests.StartAsync(_dataDir, InOneLogFile))
+        {
+            FlipBit(await DamageLoggedValueAsync(node), "intact"u8);
+            var keepsValue = new InternalRaftRequest { Put = new PutRequest { Key = TestRequests.Text("other"), IgnoreValue = true } };
+            Assert.True((await node.ProposeAsync<PutResponse>(keepsValue)).Ok);
+        }
+
+        await using var restarted = await KvNodeTests.StartAsync(_dataDir, InOneLogFile);
+        var keys = restarted.PublishedState.Current.Kv;
+        Assert.Equal((42, 2), (keys.Stats.Keys, keys.Get("other"u8)!.Version));
+        Assert.Equal("new", TestRequests.Value(restarted.PublishedState.Current, "k"));
+        Assert.ThrowsAny<IOException>(() => keys.Get("other"u8)!.ReadValue());
     }
 
     private static InternalRaftRequest PutIfEqual(string key, string expected, string value)

@@ -67,6 +67,7 @@ public sealed partial class FindingRulesTests
         ["called by another cluster"] = ("other-cluster", With(new() { OtherCluster = "7b69, from 10.0.0.1" })),
         ["peers that trust only each other"] = ("", With(
             new() { ConnectedPeers = { 1, 3 }, Certificates = { new CertificateFigures { Use = "peer", SecondsLeft = 1e9, Distrust = "no" } } })),
+        ["a damaged current value"] = ("key-damaged", With(new() { HasDamagedKey = true })),
         ["deleted files"] = ("files-missing", With(new() { MissingFile = "member/kvactors-member" })),
         ["an expired client"] = ("client-rejected", With(new() { RejectedClient = "CN=shop from 10.0.0.7:4000: certificate has expired" })),
         ["no shared cipher"] = ("member-cut-off no-spare-voter peer-lost", Of(Calling("SSL routines::sslv3 alert", 2), Lost(2), Follower(3))),

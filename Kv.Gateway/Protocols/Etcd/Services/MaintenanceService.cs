@@ -13,6 +13,7 @@ using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Logging;
+using Kv.Persistence.Io;
 
 namespace Kv.Gateway.Services;
 
@@ -194,7 +195,13 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         }
         catch (IOException failed)
         {
-            throw new RpcException(new Status(failed is LostValueException ? StatusCode.DataLoss : StatusCode.Unknown, failed.Message));
+            var code = failed switch
+            {
+                LostValueException => StatusCode.DataLoss,
+                DamagedFileException => StatusCode.Unavailable,    // the member stops
+                _ => StatusCode.Unknown,
+            };
+            throw new RpcException(new Status(code, failed.Message));
         }
     }
 
