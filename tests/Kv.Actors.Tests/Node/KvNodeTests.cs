@@ -274,7 +274,7 @@ public sealed class KvNodeTests : IDisposable
             var later = new MemberAttributes { MemberId = node.Status.Self.Value, Name = node.Settings.Name, DataVersion = DataVersion.Latest + 1 };
             var published = node.ProposeAsync<EmptyResponse>(new InternalRaftRequest { MemberAttributes = later });
             Assert.Equal(reason, (await node.Ended.WaitAsync(TimeSpan.FromMinutes(1))).Reason);
-            Assert.False(published.IsCompletedSuccessfully);
+            Assert.Equal(KvError.Stopped, (await published.WaitAsync(TimeSpan.FromMinutes(1))).Error);
         }
 
         await using var again = await OpenAsync(_dir);
