@@ -14,7 +14,7 @@ public static partial class RecoveryAdvice
     /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
     public static string Save(string dataDir, string? walDir) =>
         $"kvactors --data-dir={Quote(dataDir)}{(IsApart(dataDir, walDir) ? $" --wal-dir={Quote(walDir!)}" : "")} "
-        + $"--save-snapshot={Quote($"{dataDir}/saved.db")}";
+        + $"--save-snapshot={Quote(SavedFile(dataDir))}";
 
     /// <summary>The commands that replace a member with a new one that starts without data and fetches it from the others.</summary>
     /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
@@ -43,6 +43,11 @@ public static partial class RecoveryAdvice
     internal static string Restore(string dataDir, string? walDir, string backups) =>
         $"kvactors recover --data-dir={Quote(dataDir)}{(IsApart(dataDir, walDir) ? $" --wal-dir={Quote(walDir!)}" : "")} "
         + $"--restore-from={(backups.Length > 0 ? Quote(backups) : "BACKUP")}, with this member's other flags";
+
+    /// <summary>The command that restores the file of <see cref="Save"/>.</summary>
+    internal static string RestoreSaved(string dataDir, string? walDir) => Restore(dataDir, walDir, SavedFile(dataDir));
+
+    private static string SavedFile(string dataDir) => $"{dataDir}/saved.db";
 
     private static bool IsApart(string dataDir, string? walDir) => walDir is not null && walDir != $"{dataDir}/member/wal";
 

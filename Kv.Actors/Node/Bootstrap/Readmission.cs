@@ -41,7 +41,7 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
         if (isAlone)
         {
             var overwrite = damagedFile is null ? "" : StartMessages.OverwriteDamagedKey(host.Disk, damagedFile);
-            var restore = RecoveryAdvice.Restore(settings.DataDir, settings.WalDir, $"{settings.DataDir}/saved.db");
+            var restore = RecoveryAdvice.RestoreSaved(settings.DataDir, settings.WalDir);
             throw new InvalidDataException(
                 $"{reason}. There is no other member that could repair this one. {overwrite}To save what is left: {save}. To continue with that: {restore}");
         }

@@ -38,17 +38,18 @@ internal static class StorageVerifier
     {
         var storage = StorageExtension.For(system);
         var checkpoints = ICheckpointStore.For(storage.Disk, directory.SnapPath, RaftActor.Id, settings.StoreFiles);
-        var log = OpenLog(system, settings, directory, identity, checkpoints, isSalvage);
-        VerifyCheckpoints(system, settings, identity, checkpoints, isSalvage, Math.Max(storage.Log!.DeletedTo(RaftActor.Id), log.After));
+        var tolerance = new DamageTolerance(identity?.Member, isSalvage);
+        var log = OpenLog(system, settings, directory, identity, checkpoints, tolerance);
+        VerifyCheckpoints(system, settings, identity, checkpoints, tolerance, Math.Max(storage.Log!.DeletedTo(RaftActor.Id), log.After));
         return log;
     }
 
     private static void VerifyCheckpoints(
-        ActorSystem system, KvSettings settings, MemberIdentity? identity, ICheckpointStore checkpoints, bool isSalvage, long leastSequenceNr)
+        ActorSystem system, KvSettings settings, MemberIdentity? identity, ICheckpointStore checkpoints, DamageTolerance tolerance, long leastSequenceNr)
     {
         try
         {
-            foreach (var warning in checkpoints.SetDamagedAside(leastSequenceNr, new DamageTolerance(identity?.Member, isSalvage)))
+            foreach (var warning in checkpoints.SetDamagedAside(leastSequenceNr, tolerance))
             {
                 Logging.GetLogger(system, nameof(StorageVerifier)).Warning("{0}", warning);
             }
@@ -71,7 +72,7 @@ internal static class StorageVerifier
     }
 
     private static DiskFacts.OpenedLog OpenLog(
-        ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity, ICheckpointStore checkpoints, bool isSalvage)
+        ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity, ICheckpointStore checkpoints, DamageTolerance tolerance)
     {
         var storage = StorageExtension.For(system);
         var config = system.Settings.Config.GetConfig("kv.persistence.journal");
@@ -101,7 +102,7 @@ internal static class StorageVerifier
             }
 
             storage.TakeLog()?.Dispose();
-            if (newest == 0 && isSalvage)
+            if (newest == 0 && tolerance.IsSalvage)
             {
                 throw new InvalidDataException($"the log is unusable and there is no checkpoint, so restore a backup: {Reason(lost)}");
             }
@@ -114,7 +115,7 @@ internal static class StorageVerifier
                     + $"If that fails too, restore a backup: {RecoveryAdvice.Restore(directory.Root, directory.WalPath, settings.Backup.Directory)}");
             }
 
-            VerifyCheckpoints(system, settings, identity, checkpoints, isSalvage, long.MaxValue);    // before the log is given up for the newest one
+            VerifyCheckpoints(system, settings, identity, checkpoints, tolerance, long.MaxValue);    // before the log is given up for the newest one
             SetAsideData.SetLogAside(storage.Disk, directory);
             storage.Log = WalJournal.OpenLog(system, config, null);
             Warn(system, lost, $"this member continues from its newest checkpoint, of event {newest}, and later writes are lost");

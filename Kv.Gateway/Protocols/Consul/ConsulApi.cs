@@ -5,9 +5,9 @@ using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Consul.Dns;
 using Kv.Gateway.Consul.Health;
 using Kv.Gateway.Consul.Requests;
+using Kv.Gateway.Grpc;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
-using Kv.Persistence.Io;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Consul;
@@ -158,9 +158,8 @@ internal sealed class ConsulApi : IAsyncDisposable
 
             return refused.Answer;
         }
-        catch (IOException unreadable) when (unreadable is LostValueException or DamagedFileException)
+        catch (IOException unreadable) when (ErrorMap.OfFailedRead(unreadable) is { } error)
         {
-            var error = unreadable is LostValueException ? KvError.ValueLost : KvError.Stopped;
             return ConsulRefusal.Of(error).Answer;
         }
     }

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Kv.Actors.Model;
+using Kv.Persistence.Io;
 
 namespace Kv.Gateway.Grpc;
 
@@ -29,6 +30,14 @@ public static class ErrorMap
     /// trace of its throw.
     /// </summary>
     public static RpcException Exception(KvError error) => new(_statuses[(int)error]);
+
+    /// <summary>Returns the error for a failed read of a value; null for other exceptions. A damaged value that is not just lost stops the member.</summary>
+    internal static KvError? OfFailedRead(Exception failure) => failure switch
+    {
+        LostValueException => KvError.ValueLost,
+        DamagedFileException => KvError.Stopped,
+        _ => null,
+    };
 
     /// <summary>Formats the error as Go does, <c>rpc error: code = PermissionDenied desc = …</c>, which is the form in a watch's cancel_reason.</summary>
     public static string GoText(KvError error) => $"rpc error: code = {GoCode(Code(error))} desc = {Text(error)}";

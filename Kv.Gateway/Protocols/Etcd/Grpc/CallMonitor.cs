@@ -4,7 +4,6 @@ using Kv.Actors.Model;
 using Kv.Actors.Replication;
 using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Logging;
-using Kv.Persistence.Io;
 
 namespace Kv.Gateway.Grpc;
 
@@ -106,13 +105,8 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
 
         public void Sent(int bytes) => _messages.AddSent(bytes);
 
-        /// <remarks>The encoder of a response reads values from files. A damaged value that is not just lost stops the member.</remarks>
-        public Status? StatusOf(Exception failure) => failure switch
-        {
-            LostValueException => ErrorMap.Status(KvError.ValueLost),
-            DamagedFileException => ErrorMap.Status(KvError.Stopped),
-            _ => null,
-        };
+        /// <remarks>The encoder of a response reads values from files.</remarks>
+        public Status? StatusOf(Exception failure) => ErrorMap.OfFailedRead(failure) is { } error ? ErrorMap.Status(error) : null;
 
         public void Failed(Exception failure) => monitor.Log.CallFailed(path, failure);
 

@@ -13,7 +13,6 @@ using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Logging;
-using Kv.Persistence.Io;
 
 namespace Kv.Gateway.Services;
 
@@ -195,12 +194,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         }
         catch (IOException failed)
         {
-            var code = failed switch
-            {
-                LostValueException => StatusCode.DataLoss,
-                DamagedFileException => StatusCode.Unavailable,    // the member stops
-                _ => StatusCode.Unknown,
-            };
+            var code = ErrorMap.OfFailedRead(failed) is { } error ? ErrorMap.Code(error) : StatusCode.Unknown;
             throw new RpcException(new Status(code, failed.Message));
         }
     }
