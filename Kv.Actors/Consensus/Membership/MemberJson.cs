@@ -6,7 +6,7 @@ namespace Kv.Actors.Membership;
 /// <summary>A member, or a change of one, as JSON in etcd's field names: the form in bucket <c>members</c>, log entries and the identity file.</summary>
 /// <remarks><code>
 ///  {"id":9,"peerURLs":["http://a:2380"],"isLearner":true,"name":"a","clientURLs":["http://a:2379"],
-///   "isPromote":true,"maxLearners":1,"dataVersion":2,"keyMemoryBytes":50331648,"staysOut":true,"isReplica":true}
+///   "isPromote":true,"maxLearners":1,"dataVersion":2,"keyMemoryBytes":50331648,"staysOut":true,"isReplica":true,"key":"q83v…"}
 /// </code>
 /// All fields except <c>id</c> and <c>peerURLs</c> are omitted when empty. They are read and written by hand, because building a serializer's metadata would
 /// take longer at each start than processing all the records.
@@ -35,6 +35,9 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
 
     /// <summary>Whether a learner is a replica. etcd does not have this field.</summary>
     public bool? IsReplica { get; init; }
+
+    /// <summary>The fingerprint of the member's public key. etcd does not have this field.</summary>
+    public string? Key { get; init; }
 
     /// <summary>Returns the JSON that <paramref name="write"/> writes.</summary>
     public static byte[] Bytes(Action<Utf8JsonWriter> write)
@@ -95,6 +98,7 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
             KeyMemoryBytes = LongNumber(json, "keyMemoryBytes"),
             StaysOut = Flag(json, "staysOut"),
             IsReplica = Flag(json, "isReplica"),
+            Key = Text(Field(json, "key", JsonValueKind.String)),
         };
     }
 
@@ -154,6 +158,11 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
         if (IsReplica is { } isReplica)
         {
             json.WriteBoolean("isReplica", isReplica);
+        }
+
+        if (Key is not null)
+        {
+            json.WriteString("key", Key);
         }
 
         json.WriteEndObject();

@@ -17,11 +17,21 @@ public sealed record ClusterMember(
     ImmutableArray<string> ClientUrls,
     bool IsLearner)
 {
+    /// <summary>The <see cref="Key"/> of a member whose network has none. No process can prove it.</summary>
+    internal const string NoKey = "none";
+
     /// <summary>The newest data version that the member's program supports: <see cref="Apply.DataVersion"/>.</summary>
     public int DataVersion { get; init; } = 1;
 
     /// <summary>Whether it is a learner that serves clients, and that automatic membership leaves alone. Since data version 5.</summary>
     internal bool IsReplica { get; init; }
+
+    /// <summary>The fingerprint of the public key with which the member proves itself to its peers; empty until it has published one.</summary>
+    /// <remarks>Release 0.5.0 publishes none, and drops those of the other members.</remarks>
+    internal string Key { get; init; } = "";
+
+    /// <summary>Whether the member has served without a key, as release 0.5.0 does.</summary>
+    internal bool HasServedWithoutKey => Key.Length == 0 && InitialCluster.IsBootstrapped(this);
 
     /// <summary><see cref="KeyMemoryBytes"/> as it is published and stored: positive from a member of 0.3.0, negated from later ones.</summary>
     /// <remarks>0.3.0 stops the cluster's writes at the lowest positive number, even a learner's. It stores a negative one, but ignores it.</remarks>
@@ -52,6 +62,7 @@ public sealed record ClusterMember(
             DataVersion = read.DataVersion ?? 1,
             PublishedKeyMemory = read.KeyMemoryBytes ?? 0,
             IsReplica = read is { IsReplica: true, IsLearner: true },
+            Key = read.Key ?? "",
         };
 
     internal MemberJson Record() => new(Id.Value, PeerUrls.IsDefault ? [] : PeerUrls)
@@ -62,6 +73,7 @@ public sealed record ClusterMember(
         DataVersion = DataVersion == 1 ? null : DataVersion,
         KeyMemoryBytes = PublishedKeyMemory == 0 ? null : PublishedKeyMemory,
         IsReplica = IsReplica ? true : null,
+        Key = Key.Length == 0 ? null : Key,
     };
 }
 
@@ -100,6 +112,9 @@ public sealed class MemberSet
 
     /// <summary>The replicas, by ascending id.</summary>
     internal IEnumerable<ClusterMember> Replicas => All.Where(static member => member.IsReplica);
+
+    /// <summary>Whether a member may run release 0.5.0 or an older one. It stays true for a moment after the last one is updated.</summary>
+    internal bool HasOlderRelease => All.Any(static member => member.HasServedWithoutKey);
 
     /// <summary>Whether a member is a replica.</summary>
     internal bool IsReplica(NodeId id) => Find(id) is { IsReplica: true };

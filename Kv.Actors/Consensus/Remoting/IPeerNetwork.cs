@@ -1,8 +1,13 @@
+using Kv.Actors.Membership;
+
 namespace Kv.Actors.Remoting;
 
 /// <summary>Opens and accepts byte streams between members. Supplied by the node's host, because this assembly has no sockets and no web server.</summary>
 public interface IPeerNetwork : IAsyncDisposable
 {
+    /// <summary>The key that this member proves to its peers: <see cref="ClusterMember.Key"/>.</summary>
+    internal string Key => ClusterMember.NoKey;
+
     /// <summary>Listens on the peer URLs of the settings, until this is disposed of.</summary>
     /// <param name="streams">Serves incoming streams.</param>
     /// <exception cref="IOException">An address cannot be bound; the message names it.</exception>

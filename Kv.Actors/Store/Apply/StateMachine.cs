@@ -216,7 +216,7 @@ internal sealed partial class StateMachine
             InternalRaftRequest.BodyOneofCase.ClusterVersionSet => request.ClusterVersionSet.Version == _clusterVersion,
             InternalRaftRequest.BodyOneofCase.MemberAttributes => _members.Find(new NodeId(request.MemberAttributes.MemberId)) is { } member
                 && member.Name == request.MemberAttributes.Name && member.DataVersion == VersionOf(request.MemberAttributes)
-                && member.PublishedKeyMemory == request.MemberAttributes.KeyMemoryBytes
+                && member.PublishedKeyMemory == request.MemberAttributes.KeyMemoryBytes && member.Key == request.MemberAttributes.Key
                 && member.ClientUrls.SequenceEqual(request.MemberAttributes.ClientUrls),
             _ => false,
         };
@@ -412,6 +412,7 @@ internal sealed partial class StateMachine
                 ClientUrls = [.. attributes.ClientUrls],
                 DataVersion = VersionOf(attributes),
                 PublishedKeyMemory = attributes.KeyMemoryBytes,
+                Key = attributes.Key,
             });
             _dataVersion = DataVersion.Next(_dataVersion, _members);
         }
