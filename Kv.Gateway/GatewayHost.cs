@@ -45,7 +45,7 @@ internal static class GatewayHost
         var pipeline = CreatePipeline(protocols, listeners, options);
         var kestrel = CreateKestrelOptions(options);
         var memory = protocols.Context.Memory;
-        var dispatcher = new Http2Dispatcher(protocols.Etcd.Server, log) { Pipeline = pipeline };
+        var dispatcher = new Http2Dispatcher(protocols.Etcd.Server, log) { Pipeline = pipeline, Browsers = protocols.Context.Browsers };
         var connections = new ConnectionLimit(() => node().Memory, memory, log, TimeProvider.System);
         open ??= Task.CompletedTask;
         var binder = new ListenerBinder(kestrel, tls, memory, connections, Http2Server(options, memory, dispatcher, node, open))
@@ -95,7 +95,12 @@ internal static class GatewayHost
             pipeline = ListenerRoleMiddleware.Route(pipeline);
         }
 
-        return options.UseAspNetCoreGrpc ? protocols.Etcd.AspNetCore.Use(pipeline, protocols.Context.Memory) : pipeline;
+        if (options.UseAspNetCoreGrpc)
+        {
+            pipeline = protocols.Etcd.AspNetCore.Use(pipeline, protocols.Context.Memory);
+        }
+
+        return protocols.Context.Browsers.Use(pipeline);
     }
 
     private static KestrelServerOptions CreateKestrelOptions(KvServerOptions options)

@@ -46,7 +46,7 @@ internal sealed class MappedGateway : IClientGateway
         Map(endpoints, services, Protocols.Etcd.AspNetCore.Use(TextResponses.NotFound, Protocols.Context.Memory));
         foreach (var protocol in Protocols.All)
         {
-            Map(endpoints, protocol.Routes, protocol.Use(TextResponses.NotFound));
+            Map(endpoints, protocol.Routes, TextResponses.AnswerOptions(protocol.Use(TextResponses.NotFound)));
         }
 
         return endpoints;
@@ -63,7 +63,7 @@ internal sealed class MappedGateway : IClientGateway
 
     private void Map(RouteGroupBuilder endpoints, IEnumerable<ClientRoute> routes, RequestDelegate serve)
     {
-        var guarded = WhileRunning(serve);
+        var guarded = Protocols.Context.Browsers.Use(WhileRunning(serve));
         foreach (var route in routes)
         {
             var endpoint = endpoints.Map(route.Pattern, guarded);

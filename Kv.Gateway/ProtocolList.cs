@@ -34,13 +34,13 @@ internal sealed class ProtocolList : IAsyncDisposable
             _all.Add(new DisabledV2Protocol(context));
         }
 
-        var json = Etcd.Json(TextResponses.NotFound, new HttpAccess([], ["*"]), takesCertificates: true);      // its users check the origin themselves
+        var json = Etcd.Json(TextResponses.NotFound, takesCertificates: true);
         var undo = new UndoProtocol(context, json.Handle);
         var diagnosis = new DiagnosisProtocol(context, Etcd);
         _all.AddRange([Etcd, undo, new TenantProtocol(context), diagnosis]);
         if (context.Options.EnableUi)
         {
-            _all.Add(new UiProtocol(context, diagnosis, undo.UseChecked(json.Handle), new ConsulInventory(), new ZooKeeperNodeTree()));
+            _all.Add(new UiProtocol(context, diagnosis, undo.UseWithBrowsers(json.Handle), new ConsulInventory(), new ZooKeeperNodeTree()));
         }
 
         if (context.Options.Consul is { } consul)
@@ -73,7 +73,7 @@ internal sealed class ProtocolList : IAsyncDisposable
             pipeline = protocol.Use(pipeline);
         }
 
-        return pipeline;
+        return TextResponses.AnswerOptions(pipeline);
     }
 
     /// <summary>Starts the protocols before and after the listeners open.</summary>

@@ -306,7 +306,7 @@ public static class EtcdFlags
             Yes("cors", List, Security, "kv.client.cors", "Origins, as http://HOST:PORT, whose pages may call this server from a browser. * allows all."),
             Yes(
                 "host-whitelist", List, Security, "kv.client.host-whitelist",
-                "Host names that requests over HTTP without TLS may use for this server. * allows all."),
+                "Host names that browsers may use without TLS, besides addresses, local names and the names in the members' URLs. * allows all."),
             Yes(
                 "auth-token", Text, Auth, "kv.auth.token",
                 "Kind of token that users get when they log in: simple, or jwt with options, "

@@ -160,7 +160,7 @@ internal static class FlagRules
     private static bool MayShare((string Name, KvUrl Url) one, (string Name, KvUrl Url) other) =>
         one.Name == other.Name && one.Name.StartsWith("listen-client", StringComparison.Ordinal) && one.Url.SharesSocket(other.Url);
 
-    /// <summary>As in etcd, an origin must have a port. It does not match an Origin header without a port.</summary>
+    /// <summary>As in etcd, an origin must have a port.</summary>
     private static string? CheckOrigins(FlagValues flags) =>
         flags.List("cors").Where(static origin => origin != "*")
             .Select(static origin => KvUrl.TryParse(origin, out _) is { } problem ? $"invalid value \"{origin}\" for --cors: {problem}" : null)

@@ -162,7 +162,7 @@ public sealed record KvServerOptions
     /// <summary>Origins that may call this server from a browser (CORS); <c>*</c> for all.</summary>
     public required IReadOnlyList<string> Cors { get; init; }
 
-    /// <summary>Host names allowed in HTTP requests without TLS; <c>*</c> for all.</summary>
+    /// <summary>Further host names that browsers may use without TLS; <c>*</c> for all.</summary>
     public required IReadOnlyList<string> HostWhitelist { get; init; }
 
     /// <summary>Duration from which a unary call is logged as slow; <see cref="TimeSpan.MaxValue"/> for never.</summary>

@@ -38,7 +38,7 @@ internal sealed class DiagnosisProtocol : IProtocol
     /// <inheritdoc/>
     public RequestDelegate Use(RequestDelegate next)
     {
-        var serve = CommandHttp.Guard(_context, new StatusEndpoint(_context, Reports, Cluster).AnswerAsync);
+        var serve = CommandHttp.Guard(new StatusEndpoint(_context, Reports, Cluster).AnswerAsync);
         return http => http.Request.Path.Value == StatusWire.Path ? serve(http) : next(http);
     }
 

@@ -27,7 +27,7 @@ internal sealed class ProtocolContext : IDisposable
         _passwords = new(() => new PasswordHasher(node().Settings.Auth.BcryptCost));
         _insight = new(() => new MemberInsight(node()));
         FailedLogins = new FailedLogins(logs.CreateLogger<FailedLogins>(), Clock);
-        Access = new HttpAccess(options.Cors, options.HostWhitelist);
+        Browsers = BrowserGuard.Of(options, MemberClientUrls);
         Memory = new TransitMemory(node, log);
         Samples = options.EnableUi ? new CallSamples(client => Authorizer.FindUser(client), Clock) : null;
         if (options.Audit is { } audit)
@@ -80,8 +80,8 @@ internal sealed class ProtocolContext : IDisposable
     /// <summary>Read access to the node's internals. There is a single instance, because it holds the revision times.</summary>
     public MemberInsight Insight => _insight.Value;
 
-    /// <summary>Enforces <c>--cors</c> and <c>--host-whitelist</c> on the client port.</summary>
-    public HttpAccess Access { get; }
+    /// <summary>Enforces <c>--cors</c> and <c>--host-whitelist</c> in front of all protocols.</summary>
+    public BrowserGuard Browsers { get; }
 
     /// <summary>Counts the bytes of responses that clients have not read yet.</summary>
     public ResponseMemory Memory { get; }
@@ -114,4 +114,8 @@ internal sealed class ProtocolContext : IDisposable
 
         _auditLog?.Dispose();
     }
+
+    /// <summary>The listeners for metrics open before the node has started.</summary>
+    private IEnumerable<string> MemberClientUrls() =>
+        Listening.Task.IsCompletedSuccessfully ? Node().PublishedState.Current.Members.All.SelectMany(static member => member.ClientUrls) : [];
 }

@@ -7,7 +7,7 @@ namespace Kv.Gateway.Ui;
 /// <summary>Serves the web UI under <c>/ui/</c>: its files, its own API, and etcd's JSON API for its actions.</summary>
 /// <remarks><code>
 ///  /ui/  /ui/FILE      UiFiles      public: the files hold no cluster data
-///  /ui/api/NAME        UiApi        only the web UI (UiGuard), with the user's permissions (UiUser)
+///  /ui/api/NAME        UiApi        only with the header kv-page, with the user's permissions (UiUser)
 ///  /ui/v3/…            JsonGateway  the same; each is a gRPC call like any other
 /// </code></remarks>
 internal sealed class UiPages : IAsyncDisposable
@@ -24,7 +24,6 @@ internal sealed class UiPages : IAsyncDisposable
     private static readonly TimeSpan _cleanupInterval = TimeSpan.FromSeconds(10);
 
     private readonly UiSetup _setup;
-    private readonly UiGuard _guard;
     private readonly UiFiles _files = new();
     private readonly UiApi _api;
     private ITimer? _cleanup;
@@ -33,7 +32,6 @@ internal sealed class UiPages : IAsyncDisposable
     public UiPages(UiSetup setup)
     {
         _setup = setup;
-        _guard = new UiGuard(setup.HostWhitelist, () => setup.Node().PublishedState.Current.Members.All.SelectMany(static member => member.ClientUrls));
         _api = new UiApi(setup, setup.Reports);
     }
 
@@ -64,11 +62,6 @@ internal sealed class UiPages : IAsyncDisposable
         headers["Referrer-Policy"] = "no-referrer";            // the URL contains the key being viewed
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
-        if (_guard.NameProblem(http.Request) is { } name)
-        {
-            return TextResponses.Write(http, StatusCodes.Status421MisdirectedRequest, TextResponses.Text, name);
-        }
-
         if (path.Length == 3)
         {
             return TextResponses.RedirectAsync(http, Root);
@@ -81,9 +74,10 @@ internal sealed class UiPages : IAsyncDisposable
         }
 
         headers.CacheControl = "no-store";
-        if (UiGuard.CallProblem(http.Request) is { } foreign)
+        if (http.Request.Headers[BrowserHeaders.WebUi] != "1")
         {
-            return UiResponse.RefuseAsync(http, new Status(StatusCode.PermissionDenied, foreign));
+            const string Text = $"this API is for the web UI under {Root} and needs the header {BrowserHeaders.WebUi}: 1";
+            return UiResponse.RefuseAsync(http, new Status(StatusCode.PermissionDenied, Text));
         }
 
         return UiResponse.CatchAsync(http, () => isApi ? _api.AnswerAsync(http, path[Api.Length..]) : CallAsync(http, path[(Root.Length - 1)..]));

@@ -5,7 +5,7 @@ namespace Kv.Gateway.Ui;
 /// <summary>Serves the web UI under <c>/ui/</c> on the client port.</summary>
 /// <param name="context">The member's shared services.</param>
 /// <param name="diagnosis">Provides the members' reports and the findings.</param>
-/// <param name="calls">Serves the calls under <c>/v3/</c> through which the web UI makes changes, without checking their origin.</param>
+/// <param name="calls">Serves the calls under <c>/v3/</c> through which the web UI makes changes.</param>
 /// <param name="inventory">Reads the services, sessions and locks that the web UI lists.</param>
 /// <param name="tree">Reads the tree of nodes.</param>
 internal sealed class UiProtocol(ProtocolContext context, DiagnosisProtocol diagnosis, RequestDelegate calls, IInventory inventory, INodeTree tree) : IProtocol
@@ -20,7 +20,6 @@ internal sealed class UiProtocol(ProtocolContext context, DiagnosisProtocol diag
         Tree = tree,
         Authorizer = () => context.Authorizer,
         Calls = calls,
-        HostWhitelist = context.Options.HostWhitelist,
         Clock = context.Clock,
     });
 

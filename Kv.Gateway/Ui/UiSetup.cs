@@ -29,11 +29,8 @@ internal sealed record UiSetup
     /// <summary>Identifies the caller.</summary>
     public required Func<RequestAuthorizer> Authorizer { get; init; }
 
-    /// <summary>Serves etcd's JSON API and the calls of an undo under <c>/v3/</c>, without the CORS checks.</summary>
+    /// <summary>Serves etcd's JSON API and the calls of an undo under <c>/v3/</c>.</summary>
     public required RequestDelegate Calls { get; init; }
-
-    /// <summary><c>--host-whitelist</c>.</summary>
-    public required IReadOnlyList<string> HostWhitelist { get; init; }
 
     public required TimeProvider Clock { get; init; }
 }

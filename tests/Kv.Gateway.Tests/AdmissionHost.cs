@@ -8,8 +8,8 @@ using Kv.Actors.Tenants.Definitions;
 using Kv.Actors.Tenants.Records;
 using Kv.Actors.ZooKeeperTree;
 using Kv.Actors.ZooKeeperTree.Wire;
+using Kv.Gateway.Http;
 using Kv.Gateway.Tests.Services;
-using Kv.Gateway.Ui;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
@@ -21,7 +21,7 @@ internal sealed class AdmissionHost : NodeHost
 {
     public const string Done = "done", Closed = "the connection was closed";
 
-    private static readonly HttpClient _client = new() { Timeout = ServiceHost.Patience, DefaultRequestHeaders = { { UiGuard.Header, "1" } } };
+    private static readonly HttpClient _client = new() { Timeout = ServiceHost.Patience, DefaultRequestHeaders = { { BrowserHeaders.WebUi, "1" } } };
 
     private readonly int _consulPort, _zooKeeperPort;
     private int _names;

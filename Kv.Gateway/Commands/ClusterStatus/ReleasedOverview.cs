@@ -5,8 +5,8 @@ using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Diagnosis;
 using Kv.Gateway.Diagnosis.Findings;
+using Kv.Gateway.Http;
 using Kv.Gateway.Protos.Kvactorspb;
-using Kv.Gateway.Ui;
 
 namespace Kv.Gateway.Commands.ClusterStatus;
 
@@ -19,7 +19,7 @@ internal static partial class ReleasedOverview
     {
         request.Method = HttpMethod.Get;
         request.Content = null;
-        request.Headers.Add(UiGuard.Header, "1");
+        request.Headers.Add(BrowserHeaders.WebUi, "1");
     }
 
     /// <exception cref="JsonException">The line is no overview.</exception>

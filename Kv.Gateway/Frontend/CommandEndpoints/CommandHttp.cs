@@ -10,12 +10,7 @@ namespace Kv.Gateway.CommandEndpoints;
 internal static class CommandHttp
 {
     /// <summary>Wraps a handler so that it only gets a POST of JSON that does not come from a browser.</summary>
-    /// <remarks>
-    /// A browser must not be able to call it for a page of another site, not even by DNS rebinding. Browsers add <c>Origin</c> to every POST, so a request
-    /// with that header is refused.
-    /// </remarks>
-    public static RequestDelegate Guard(ProtocolContext context, RequestDelegate serve) =>
-        context.Access.Guard(http => Problem(http.Request) is { } problem ? RefuseAsync(http, problem) : serve(http));
+    public static RequestDelegate Guard(RequestDelegate serve) => http => Problem(http.Request) is { } problem ? RefuseAsync(http, problem) : serve(http);
 
     /// <summary>Reads a request's body; null if it exceeds <paramref name="maxBytes"/>.</summary>
     public static async Task<ReadOnlyMemory<byte>?> ReadBodyAsync(HttpContext http, long maxBytes)
@@ -79,8 +74,7 @@ internal static class CommandHttp
     }
 
     private static Status? Problem(HttpRequest request) =>
-        request.Headers.Origin.Count > 0 || request.Headers.ContainsKey("Sec-Fetch-Site")
-            ? new Status(StatusCode.PermissionDenied, "web pages may not call this")
+        BrowserHeaders.IsFromBrowser(request) ? new Status(StatusCode.PermissionDenied, "web pages may not call this")
         : !HttpMethods.IsPost(request.Method) ? new Status(StatusCode.Unimplemented, "this endpoint needs POST")
         : !request.HasJsonContentType() ? new Status(StatusCode.InvalidArgument, "this endpoint needs Content-Type: application/json")
         : null;

@@ -1,6 +1,5 @@
 using Kv.Gateway.Config;
 using Kv.Gateway.Consul.Requests;
-using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;
 
@@ -40,12 +39,11 @@ internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions opti
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _api.DisposeAsync();
 
-    /// <summary>Allows no cross-origin requests, whatever <c>--cors</c> says. <c>--host-whitelist</c> protects against DNS rebinding.</summary>
     private RequestDelegate CreatePipeline()
     {
         RequestDelegate serve = _api.ServeAsync;
         var sampled = context.Sampled("Consul", "index", serve);
-        var guarded = new HttpAccess([], context.Options.HostWhitelist).Guard(context.Audited(sampled, ConsulAudit.Rules));
-        return http => HttpMethods.IsOptions(http.Request.Method) ? serve(http) : guarded(http);
+        var audited = context.Audited(sampled, ConsulAudit.Rules);
+        return http => HttpMethods.IsOptions(http.Request.Method) ? serve(http) : audited(http);
     }
 }

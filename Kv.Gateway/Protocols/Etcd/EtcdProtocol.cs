@@ -4,7 +4,6 @@ using Kv.Actors.Node;
 using Kv.Gateway.AspNetCore;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
-using Kv.Gateway.Http;
 using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Json;
 using Kv.Gateway.Services;
@@ -85,17 +84,16 @@ internal sealed partial class EtcdProtocol : IProtocol
     private RequestAuthorizer Authorizer => _context.Authorizer;
 
     /// <inheritdoc/>
-    public RequestDelegate Use(RequestDelegate next) => _context.Options.EnableGrpcGateway ? Json(next, _context.Access).Handle : next;
+    public RequestDelegate Use(RequestDelegate next) => _context.Options.EnableGrpcGateway ? Json(next).Handle : next;
 
     /// <summary>Creates the JSON API.</summary>
     /// <param name="next">Serves all other requests.</param>
-    /// <param name="access">The allowed origins and host names.</param>
     /// <param name="takesCertificates">Whether a client certificate identifies the user.</param>
-    public JsonGateway Json(RequestDelegate next, HttpAccess access, bool takesCertificates = false)
+    public JsonGateway Json(RequestDelegate next, bool takesCertificates = false)
     {
         var options = _context.Options;
         var limits = new JsonLimits(RequestValidation.MaxMessageBytes(options.MaxRequestBytes), JsonLimits.MessagesFor(options.MaxTxnOps));
-        return new JsonGateway(next, Server, access, () => Node.PublishedState.Current.Auth.IsEnabled, Descriptors, limits, _context.Logs, takesCertificates);
+        return new JsonGateway(next, Server, () => Node.PublishedState.Current.Auth.IsEnabled, Descriptors, limits, _context.Logs, takesCertificates);
     }
 
     /// <inheritdoc/>

@@ -20,7 +20,7 @@ internal sealed class StatusProtocol(ProtocolContext context) : IProtocol
         .Select(static pattern => new ClientRoute(pattern, IsReplaceable: true));
 
     /// <summary>Returns the last step of the pipeline: it answers unknown paths itself, as Go's server does, and never calls <paramref name="next"/>.</summary>
-    public RequestDelegate Use(RequestDelegate next) => context.Access.Guard(HttpEndpoints.ClientPages(_probe, context.Metrics, context.Log));
+    public RequestDelegate Use(RequestDelegate next) => HttpEndpoints.ClientPages(_probe, context.Metrics, context.Log);
 
     /// <inheritdoc/>
     public void OnNodeStarted()

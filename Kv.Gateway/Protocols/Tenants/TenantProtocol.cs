@@ -24,8 +24,8 @@ internal sealed class TenantProtocol(ProtocolContext context) : IProtocol
     /// <inheritdoc/>
     public RequestDelegate Use(RequestDelegate next)
     {
-        var list = CommandHttp.Guard(context, http => AnswerAsync(http, ListAsync));
-        var edit = CommandHttp.Guard(context, context.Audited(http => AnswerAsync(http, EditAsync)));
+        var list = CommandHttp.Guard(http => AnswerAsync(http, ListAsync));
+        var edit = CommandHttp.Guard(context.Audited(http => AnswerAsync(http, EditAsync)));
         return http => http.Request.Path.Value switch
         {
             TenantWire.List => list(http),

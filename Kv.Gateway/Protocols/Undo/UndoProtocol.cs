@@ -6,7 +6,7 @@ using Kv.Gateway.CommandEndpoints;
 namespace Kv.Gateway.Undo;
 
 /// <summary>Serves <c>kvactors undo</c> on the client port, and records the revision and the time, which an undo and the web UI look up.</summary>
-/// <remarks>Browsers are refused. The web UI makes the same calls under <c>/ui/v3/</c>, behind its own checks.</remarks>
+/// <remarks>Browsers are refused. The web UI makes the same calls under <c>/ui/v3/</c>.</remarks>
 internal sealed class UndoProtocol : IProtocol
 {
     private static readonly TimeSpan _firstNote = TimeSpan.FromSeconds(1), _lastNote = TimeSpan.FromSeconds(1);
@@ -27,8 +27,8 @@ internal sealed class UndoProtocol : IProtocol
     /// <inheritdoc/>
     public IEnumerable<ClientRoute> Routes => [new(CommandWire.Login), new(UndoWire.Preview), new(UndoWire.Apply)];
 
-    /// <summary>Returns the middleware for requests whose origin has been checked.</summary>
-    public RequestDelegate UseChecked(RequestDelegate next) => http => http.Request.Path.Value switch
+    /// <summary>Returns the middleware that also serves browsers.</summary>
+    public RequestDelegate UseWithBrowsers(RequestDelegate next) => http => http.Request.Path.Value switch
     {
         UndoWire.Preview => _preview(http),
         UndoWire.Apply => _apply(http),
@@ -38,7 +38,7 @@ internal sealed class UndoProtocol : IProtocol
     /// <inheritdoc/>
     public RequestDelegate Use(RequestDelegate next)
     {
-        var guarded = CommandHttp.Guard(_context, UseChecked(LogInAsync));
+        var guarded = CommandHttp.Guard(UseWithBrowsers(LogInAsync));
         return http => http.Request.Path.Value is CommandWire.Login or UndoWire.Preview or UndoWire.Apply ? guarded(http) : next(http);
     }
 

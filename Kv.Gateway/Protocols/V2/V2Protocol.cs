@@ -20,9 +20,9 @@ internal sealed class V2Protocol(ProtocolContext context) : IProtocol
         var watches = new V2Watches(client);
         var statistics = new V2Stats(context.Node, watches, context.Clock);
         var sampled = context.Sampled("v2", "wait", new V2Endpoints(client, new V2Store(client), watches, statistics).AnswerAsync);
-        var keys = context.Access.Guard(context.Audited(sampled));
-        var members = context.Access.Guard(context.Audited(new V2Members(context.Node).AnswerAsync));
-        var (stats, machines) = (context.Access.Guard(statistics.AnswerAsync), context.Access.Guard(MachinesAsync));
+        var keys = context.Audited(sampled);
+        var members = context.Audited(new V2Members(context.Node).AnswerAsync);
+        RequestDelegate stats = statistics.AnswerAsync, machines = MachinesAsync;
         return http => (http.Request.Path.Value switch
         {
             { } path when IsUnder(path, V2Endpoints.Root) => keys,

@@ -119,7 +119,7 @@ internal sealed class Http2PipelineRequest
         Connection.Memory.Hold(_headBytes = head.HeldBytes, HeldFor.Head);
         _isHead = head.Method.SequenceEqual("HEAD"u8);
         var features = new FeatureCollection(Connection.Context.Features);
-        features.Set<IHttpRequestFeature>(RequestOf(head));
+        features.Set<IHttpRequestFeature>(RequestOf(head, Connection, Stream));
         features.Set<IHttpResponseFeature>(this);
         features.Set<IHttpResponseBodyFeature>(this);
         features.Set<IHttpRequestLifetimeFeature>(this);
@@ -182,7 +182,8 @@ internal sealed class Http2PipelineRequest
         Output.SendLast(this, ReadOnlyMemory<byte>.Empty);
     }
 
-    private HttpRequestFeature RequestOf(RequestHead head)
+    /// <summary>Converts a request's head for ASP.NET Core.</summary>
+    public static HttpRequestFeature RequestOf(RequestHead head, Http2Connection connection, Stream body)
     {
         var target = head.Path?.Text ?? "";
         var question = target.IndexOf('?', StringComparison.Ordinal);
@@ -202,13 +203,13 @@ internal sealed class Http2PipelineRequest
         return new HttpRequestFeature
         {
             Protocol = HttpProtocol.Http2,
-            Scheme = Connection.Context.Features.Get<ITlsConnectionFeature>() is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps,
+            Scheme = connection.Context.Features.Get<ITlsConnectionFeature>() is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps,
             Method = Encoding.ASCII.GetString(head.Method),
             Path = path.StartsWith('/') ? Uri.UnescapeDataString(path) : "/" + path,
             QueryString = question < 0 ? "" : target[question..],
             RawTarget = target,
             Headers = headers,
-            Body = Stream,
+            Body = body,
         };
     }
 

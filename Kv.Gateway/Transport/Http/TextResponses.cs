@@ -35,6 +35,9 @@ internal static partial class TextResponses
     /// <summary>Responds with Go's 404.</summary>
     public static Task NotFound(HttpContext context) => Write(context, 404, Text, "404 page not found\n", noSniff: true);
 
+    /// <summary>Returns middleware that answers every OPTIONS request with 200, as etcd's client port does.</summary>
+    public static RequestDelegate AnswerOptions(RequestDelegate next) => http => HttpMethods.IsOptions(http.Request.Method) ? Task.CompletedTask : next(http);
+
     /// <summary>Whether the path has repeated slashes, which Go's server removes with a redirect.</summary>
     public static bool HasDoubledSlash(string path) => path.Contains("//", StringComparison.Ordinal);
 

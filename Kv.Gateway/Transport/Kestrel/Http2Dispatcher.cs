@@ -3,6 +3,7 @@ using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Logging;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Kestrel;
 
@@ -15,13 +16,18 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
     private const int MaxPathBytes = 8 * 1024;
 
     private static readonly byte[][] _knownFields =
-        [.. new[] { "client-api-version", "hasleader", "token", "authorization", "user-agent" }.Select(System.Text.Encoding.ASCII.GetBytes)];
+    [
+        .. BrowserHeaders.Names.Concat(["client-api-version", "hasleader", "token", "authorization", "user-agent"]).Select(System.Text.Encoding.ASCII.GetBytes),
+    ];
 
     /// <inheritdoc/>
     public byte[][] KnownFields => _knownFields;
 
     /// <summary>Serves the requests that are not gRPC calls.</summary>
     public required RequestDelegate Pipeline { get; init; }
+
+    /// <summary>Checks the gRPC calls, which do not pass <see cref="Pipeline"/>. By default, no foreign origin is allowed.</summary>
+    public BrowserGuard Browsers { get; init; } = new([], [], static () => []);
 
     /// <inheritdoc/>
     public Http2Stream? Begin(RequestHead head, Http2Connection connection, int stream)
@@ -44,6 +50,12 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
             return Request(head, connection, stream);
         }
 
+        if (head.IsCall && BrowserRefusal(head, connection) is var (httpStatus, reason))
+        {
+            connection.SendOnlyHeaders(stream, GrpcHeaders.Only(new Status(StatusCode.PermissionDenied, reason), null, httpStatus));
+            return null;
+        }
+
         if (head.IsCall)
         {
             return Call(head, connection, stream);
@@ -61,6 +73,19 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
 
     /// <inheritdoc/>
     public void Failed(Exception failure) => log.CallFailed("", failure);
+
+    /// <summary>Asks the guard about a call that has a browser's headers. Other calls allocate nothing here.</summary>
+    private (int Status, string Text)? BrowserRefusal(RequestHead head, Http2Connection connection)
+    {
+        if (!Array.Exists(head.Fields, static field => field.IsNamed(BrowserHeaders.Origin) || field.IsNamed(BrowserHeaders.Site)))
+        {
+            return null;
+        }
+
+        var features = new FeatureCollection(connection.Context.Features);
+        features.Set<IHttpRequestFeature>(Http2PipelineRequest.RequestOf(head, connection, Stream.Null));
+        return Browsers.Refusal(new DefaultHttpContext(features).Request);
+    }
 
     private Http2Call Call(RequestHead head, Http2Connection connection, int stream)
     {

@@ -4,6 +4,7 @@ using Kv.Actors.Adapters.Consul.Health;
 using Kv.Actors.Model;
 using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Consul.Requests;
+using Kv.Gateway.Http;
 using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Consul.Health;
@@ -46,9 +47,9 @@ internal sealed class AgentServiceEndpoints(ConsulStore store, ILogger log) : IC
         routes.Add("/v1/agent/health/service/name/", "GET", ReadHealthByNameAsync);
     }
 
-    /// <summary>Rejects a GET from a browser, because any web page can trigger one with an image tag. All browsers send "Mozilla".</summary>
+    /// <summary>Rejects a GET from a browser, because any web page can trigger one with an image tag.</summary>
     private static ConsulHandler NotFromBrowsers(ConsulHandler change) => request =>
-        HttpMethods.IsGet(request.Method) && request.Http.Request.Headers.UserAgent.ToString().Contains("Mozilla", StringComparison.Ordinal)
+        HttpMethods.IsGet(request.Method) && BrowserHeaders.IsFromBrowser(request.Http.Request)
             ? throw new ConsulRefusal(StatusCodes.Status405MethodNotAllowed, "method GET not allowed") : change(request);
 
     private async Task<ConsulAnswer> ReadAsync(ConsulRequest request, Action<AgentCatalog, CatalogWriter> write)

@@ -24,28 +24,25 @@ internal sealed class JsonGateway
     private readonly Func<bool> _hasUsers;
     private readonly Lazy<FrozenDictionary<string, MethodDescriptor>> _routes;
     private readonly JsonLimits _limits;
-    private readonly RequestDelegate _answer;
     private readonly Lazy<RequestDelegate> _webSockets;        // lazy, because most members never get a WebSocket request
     private readonly bool _takesCertificates;
 
     /// <summary>Creates the middleware.</summary>
     /// <param name="next">Serves all other requests.</param>
     /// <param name="server">The server that has the methods.</param>
-    /// <param name="access">The CORS and host checks.</param>
     /// <param name="hasUsers">Whether auth is enabled.</param>
     /// <param name="services">Returns the descriptors of all services. Called on the first request, to keep start-up fast.</param>
     /// <param name="logs">For WebSockets.</param>
     /// <param name="takesCertificates">Whether a client's certificate identifies the user, as in a gRPC call. In etcd it does not.</param>
     public JsonGateway(
-        RequestDelegate next, GrpcServer server, HttpAccess access, Func<bool> hasUsers,
+        RequestDelegate next, GrpcServer server, Func<bool> hasUsers,
         Func<IEnumerable<GrpcService>> services, JsonLimits limits, ILoggerFactory logs,
         bool takesCertificates = false)
     {
         (_next, _server, _hasUsers, _limits, _takesCertificates) = (next, server, hasUsers, limits, takesCertificates);
         _routes = new Lazy<FrozenDictionary<string, MethodDescriptor>>(() => JsonRoutes.Of(services()));
-        _answer = access.Guard(AnswerAsync);
         _webSockets = new Lazy<RequestDelegate>(() => new WebSocketMiddleware(
-            access.Guard(http => http.WebSockets.IsWebSocketRequest ? WebSocketCall.RunAsync(http, AnswerAsync) : AnswerAsync(http)),
+            http => http.WebSockets.IsWebSocketRequest ? WebSocketCall.RunAsync(http, AnswerAsync) : AnswerAsync(http),
             Options.Create(new WebSocketOptions()), logs).Invoke);
     }
 
@@ -53,7 +50,7 @@ internal sealed class JsonGateway
     public Task Handle(HttpContext http) =>
         !IsForJson(http.Request.Path.Value) || GrpcText.IsGrpcType(http.Request.ContentType) ? _next(http)
         : HttpMethods.IsGet(http.Request.Method) ? _webSockets.Value(http)
-        : _answer(http);
+        : AnswerAsync(http);
 
     private static bool IsForJson(string? path) =>
         path is ['/', 'v', '3', ..] && (path.Length == 3 || path[3] == '/' || path.StartsWith("/v3beta/", StringComparison.Ordinal));

@@ -27,8 +27,7 @@ internal sealed class ImportProtocol(ProtocolContext context) : IProtocol
     public RequestDelegate Use(RequestDelegate next)
     {
         var audited = context.Audited(AnswerAsync);
-        var guarded = CommandHttp.Guard(
-            context, http => http.Request.Path.Value is ImportWire.Finish or ImportWire.Abandon ? audited(http) : AnswerAsync(http));
+        var guarded = CommandHttp.Guard(http => http.Request.Path.Value is ImportWire.Finish or ImportWire.Abandon ? audited(http) : AnswerAsync(http));
         return http => _paths.Contains(http.Request.Path.Value) ? guarded(http) : next(http);
     }
 

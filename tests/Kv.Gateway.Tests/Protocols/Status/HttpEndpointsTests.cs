@@ -44,7 +44,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         _app = builder.Build();
-        _app.Run(new HttpAccess(["*"], ["*"]).Guard(HttpEndpoints.ClientPages(_probe, _metrics, _log)));
+        _app.Run(new BrowserGuard(["*"], ["*"], static () => []).Use(TextResponses.AnswerOptions(HttpEndpoints.ClientPages(_probe, _metrics, _log))));
         await _app.StartAsync();
         _client = new HttpClient { BaseAddress = new Uri(_app.Urls.First()) };
     }

@@ -14,10 +14,11 @@ namespace Kv.Gateway.Tests.Json;
 /// </remarks>
 public sealed partial class RecordedCallsTests(RecordedCallsTests.Host node) : IClassFixture<RecordedCallsTests.Host>, IDisposable
 {
-    /// <summary>A node whose leases do not expire. The calls expect to find one of 2 s.</summary>
+    /// <summary>A node with etcd's default for <c>--cors</c>, whose leases do not expire. The calls expect to find one of 2 s.</summary>
     public sealed class Host : NodeHost
     {
-        public Host() => Clock = new ManualTimestamps();
+        public Host()
+            : base("", "--cors=*") => Clock = new ManualTimestamps();
     }
 
     /// <summary>Time without data after which a stream counts as silent. On a slow machine this proves less, but fails no test.</summary>
