@@ -13,7 +13,7 @@ using Xunit;
 
 namespace Kv.Chaos.Tests;
 
-/// <summary>Tests the checksums between members: behind proxies that flip bits, and beside the latest release.</summary>
+/// <summary>Tests the checksums between members: behind proxies that flip bits, and beside releases with and without them.</summary>
 [Heavy]
 [SystemTier(Suite.Operations)]
 public sealed partial class PeerChecksumTests
@@ -101,11 +101,13 @@ public sealed partial class PeerChecksumTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Writes_and_a_snapshot_pass_between_this_build_and_the_latest_release(bool doesReleaseLead)
+    [InlineData(ReleasedBuild.LastWithoutChecksums, true)]
+    [InlineData(ReleasedBuild.LastWithoutChecksums, false)]
+    [InlineData(ReleasedBuild.Latest, true)]
+    [InlineData(ReleasedBuild.Latest, false)]
+    public async Task Writes_and_a_snapshot_pass_between_this_build_and_a_release(string commit, bool doesReleaseLead)
     {
-        var release = await ReleasedBuild.AssemblyAsync(ReleasedBuild.Latest);
+        var release = await ReleasedBuild.AssemblyAsync(commit);
         var leadersBuild = doesReleaseLead ? release : null;
         var othersBuild = doesReleaseLead ? null : release;
 

@@ -40,6 +40,7 @@ public sealed class UpdateTests(ITestOutputHelper output)
     public sealed class OlderReleases(ITestOutputHelper output)
     {
         [Theory]
+        [InlineData(ReleasedBuild.LastWithoutReplicas)]
         [InlineData(ReleasedBuild.LastWithoutStatus)]
         [InlineData(ReleasedBuild.LastWithoutTenants)]
         [InlineData(ReleasedBuild.LastOfFormat1)]

@@ -11,11 +11,14 @@ public static class ReleasedBuild
     /// <summary>The commit of the first release.</summary>
     public const string First = "ddbda3be2724770782b931db5d8c25825b437be8";
 
-    /// <summary>The commit of the latest release, 0.4.0.</summary>
-    public const string Latest = "bf2c3d163ad9815210b2a621134d3f3afc6cf074";
+    /// <summary>The commit of the latest release, 0.5.0.</summary>
+    public const string Latest = "51836c7d794f71c03016c050a6a5ef4d1ded3289";
 
     /// <summary>Release 0.4.0, the last one without replicas and leader priorities.</summary>
     internal const string LastWithoutReplicas = "bf2c3d163ad9815210b2a621134d3f3afc6cf074";
+
+    /// <summary>Release 0.4.0, the last one without checksums between members.</summary>
+    internal const string LastWithoutChecksums = LastWithoutReplicas;
 
     /// <summary>The commit of release 0.3.0, the last without <c>kvactors status</c>.</summary>
     internal const string LastWithoutStatus = "660c98147f10b1e51ae33682a73a31db58b102ff";
