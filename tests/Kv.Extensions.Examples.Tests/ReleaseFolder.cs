@@ -43,7 +43,8 @@ internal sealed class ReleaseFolder : IDisposable
 
     /// <summary>Runs a command in the folder, without the variables that MSBuild passes to its child processes.</summary>
     /// <param name="endpoint">The server for etcdctl.</param>
-    public Task<CommandResult> RunAsync(string command, string endpoint = "") => Command.RunAsync(
+    /// <param name="limit">Null for five minutes.</param>
+    public Task<CommandResult> RunAsync(string command, string endpoint = "", TimeSpan? limit = null) => Command.RunAsync(
         "bash", ["-c", $"for v in ${{!MSBuild*}} ${{!MSBUILD*}}; do unset $v; done; cd '{FullName}'; {command}"],
         variables: new Dictionary<string, string>
         {
@@ -53,7 +54,7 @@ internal sealed class ReleaseFolder : IDisposable
             ["DOTNET_NOLOGO"] = "1",
             ["MSBUILDDISABLENODEREUSE"] = "1",
         },
-        limit: TimeSpan.FromMinutes(5));
+        limit: limit ?? TimeSpan.FromMinutes(5));
 
     /// <inheritdoc/>
     public void Dispose()
