@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [default, lint]
+        stage: [default, lint, commands]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-dotnet@v5

@@ -20,7 +20,11 @@ public sealed class CiRunTests : IDisposable
     [InlineData("", "'test KvActors.sln'", "lint default! prepare core")]
     [InlineData("", "publish*", "lint default prepare!")]
     [InlineData("", "*Suite=core*", "lint default prepare core!")]
-    [InlineData("full", "*Suite=core*", "lint default prepare core! operations dotnet browser packages kubernetes programs releases timing aspnetcore")]
+    [InlineData(
+        "full", "*Suite=core*", "lint default prepare core! operations dotnet browser packages kubernetes programs releases timing aspnetcore commands")]
+    [InlineData("commands", "*replay*", "commands!")]
+    [InlineData("lint", "'build KvActors.sln'", "lint!")]
+    [InlineData("full", "'build KvActors.sln'", "lint!")]
     [InlineData("timing browser", "*Alone=false*", "prepare timing! browser")]
     public async Task A_failed_build_ends_the_run_and_a_failed_test_does_not(string arguments, string failingCalls, string expected)
     {
@@ -56,7 +60,7 @@ public sealed class CiRunTests : IDisposable
     {
         var script = $$"""
             cd "$0"
-            cp --parents .ci/run .ci/phases tests/Kv.Testing/Processes/ReleasedBuild.cs "$1"
+            cp --parents .ci/run .ci/phases CONTRIBUTING.md tests/Kv.Testing/Processes/ReleasedBuild.cs "$1"
             cd "$1"
             echo '#!/bin/sh' | tee .ci/report > .ci/build-release
             chmod +x .ci/*
