@@ -36,10 +36,11 @@ namespace Kv.Actors.Node;
 /// <summary>A running member, as used by the gateway, tests and tools. Thread-safe.</summary>
 public sealed partial class KvNode : IAsyncDisposable
 {
-    /// <summary>The etcd version reported to clients, as plain numbers that clients parse.</summary>
-    public const string ServerVersion = "3.6.8";
+    /// <summary>The newest release of etcd whose API is served. It is reported to clients, as plain numbers that they parse.</summary>
+    public const string ServerVersion = "3.7.5";
 
-    /// <summary>The version of the API and of the stored data, which the cluster agrees on.</summary>
+    /// <summary>The version that the cluster agrees on, and that of its snapshots.</summary>
+    /// <remarks>etcd 3.7 has the same storage layout and reads this version, but etcd 3.6 refuses a snapshot that names 3.7.</remarks>
     public const string ApiVersion = EtcdMetadata.Version;
 
     /// <summary>Name of the node's actor system.</summary>

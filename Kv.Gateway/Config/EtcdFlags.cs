@@ -3,7 +3,7 @@ using static Kv.Gateway.Config.FlagKind;
 namespace Kv.Gateway.Config;
 
 /// <summary>
-/// All flags of etcd 3.4 to 3.6 and their level of support. No flag is ignored silently: a flag that has no effect here causes a warning, and an unsupported
+/// All flags of etcd 3.4 to 3.7 and their level of support. No flag is ignored silently: a flag that has no effect here causes a warning, and an unsupported
 /// flag is accepted only with its default value.
 /// </summary>
 /// <remarks>A flag with a HOCON key takes its default from <c>hocon/reference.conf</c>. The YAML keys are in <see cref="YamlConfigReader"/>.</remarks>

@@ -1,6 +1,6 @@
 namespace Kv.Gateway.Config;
 
-/// <summary>The feature gates of etcd 3.6 and 3.7: <c>--feature-gates=Name=true,…</c>.</summary>
+/// <summary>The feature gates of etcd 3.6 to 3.8: <c>--feature-gates=Name=true,…</c>.</summary>
 public static class FeatureGates
 {
     /// <summary>Name, default and stage of every gate, and whether the gate has an effect here.</summary>
@@ -15,6 +15,7 @@ public static class FeatureGates
         ["SetMemberLocalAddr"] = (false, true, true),
         ["FastLeaseKeepAlive"] = (true, false, false),                 // tunes etcd's apply loop
         ["PriorityRequest"] = (false, true, false),                    // tunes etcd's apply loop
+        ["NonBlockingDefrag"] = (true, false, false),                  // defragmentation blocks nothing here
     };
 
     /// <summary>Returns the error in a list such as <c>Name=true,…</c>, in etcd's words; null if it is valid.</summary>

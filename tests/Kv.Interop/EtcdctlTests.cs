@@ -157,7 +157,7 @@ public sealed class EtcdctlTests : IAsyncLifetime
         await Ctl("put", "k", "v");
         using var status = JsonDocument.Parse(await Ctl("endpoint", "status", "-w", "json"));
         var one = status.RootElement[0].GetProperty("Status");
-        Assert.Equal("3.6.8", one.GetProperty("version").GetString());
+        Assert.Equal("3.7.5", one.GetProperty("version").GetString());
         Assert.Equal(one.GetProperty("header").GetProperty("member_id").GetUInt64(), one.GetProperty("leader").GetUInt64());
         var health = await Run(null, "endpoint", "health");
         Assert.Contains("is healthy: successfully committed proposal", health.Output + health.Error, StringComparison.Ordinal);

@@ -138,7 +138,7 @@ public sealed partial class InstallTests : IDisposable
         Assert.True(
             run.ExitCode == 0,
             $"{run.Output}\n{run.Error}\n{(File.Exists(Path.Combine(_folder, "log")) ? File.ReadAllText(Path.Combine(_folder, "log")) : "")}");
-        Assert.Equal("mount a volume there\nrun chown -R 65532 /data\nis healthy:\n 3.6.8\nOK\n65532\nmember\n", run.Output);
+        Assert.Equal("mount a volume there\nrun chown -R 65532 /data\nis healthy:\n 3.7.5\nOK\n65532\nmember\n", run.Output);
     }
 
     [InteropFact("sed")]

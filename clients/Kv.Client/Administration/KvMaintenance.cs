@@ -13,7 +13,7 @@ namespace Kv.Client.Administration;
 /// foreach (var endpoint in kv.Maintenance.Endpoints)
 /// {
 ///     var status = await kv.Maintenance.GetStatusAsync(endpoint);
-///     Console.WriteLine(status);                           // 8e9e05c52164694d leads, version 3.6.8, revision 17
+///     Console.WriteLine(status);                           // 8e9e05c52164694d leads, version 3.7.5, revision 17
 ///     Console.WriteLine($"{status.MemberId:x}: {(status.IsLearner ? "learner" : "voter")} of {status.LeaderId:x}{(status.IsLeader ? ", itself" : "")}; "
 ///         + $"{status.Version}; {status.Errors.Count} errors");
 ///     Console.WriteLine($"revision {status.Revision}, term {status.RaftTerm}, applied {status.RaftAppliedIndex} of {status.RaftIndex}");

@@ -393,7 +393,7 @@ public class ConfigSourcesTests
     public void The_first_version_line_suits_tools_and_help_names_every_supported_flag()
     {
         var version = Assert.IsType<ConfigResult.Print>(Configured.From("--version")).Text;
-        Assert.Matches(@"^etcd Version: 3\.6\.\d+\n", version);
+        Assert.Matches(@"^etcd Version: 3\.7\.\d+\n", version);
         foreach (var arguments in (string[])["--help", "-h", "-help"])
         {
             var help = Assert.IsType<ConfigResult.Print>(Configured.From(arguments)).Text;

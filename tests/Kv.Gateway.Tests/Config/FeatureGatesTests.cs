@@ -27,6 +27,14 @@ public sealed class FeatureGatesTests
     }
 
     [Fact]
+    public void Non_blocking_defragmentation_is_accepted_and_turning_it_off_has_no_effect()
+    {
+        Assert.Empty(Configured.Run("--feature-gates=NonBlockingDefrag=true").Warnings);
+        var warning = Assert.Single(Configured.Run("--feature-gates=NonBlockingDefrag=false").Warnings);
+        Assert.Equal("--feature-gates=NonBlockingDefrag", warning.Value);
+    }
+
+    [Fact]
     public void A_gate_without_effect_is_accepted_with_a_warning()
     {
         var warning = Assert.Single(

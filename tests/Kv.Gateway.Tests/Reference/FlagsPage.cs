@@ -9,7 +9,7 @@ internal static class FlagsPage
     private const string Ignored = "Accepted without effect", Unsupported = "Not supported", Aliases = "Aliases";
 
     private const string Introduction = """
-        `kvactors` accepts the flags of etcd 3.4 to 3.6 and adds some of its own. Write a flag as `--flag=value` or `--flag value`; a
+        `kvactors` accepts the flags of etcd 3.4 to 3.7 and adds some of its own. Write a flag as `--flag=value` or `--flag value`; a
         boolean flag stands alone or takes `=false`. Durations have Go's format (`300ms`, `1h30m`), and lists are separated by commas.
 
         Most flags can also be set by an environment variable, or by a key in a HOCON file (`--hocon`; see [Settings](settings.md)). A flag

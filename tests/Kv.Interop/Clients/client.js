@@ -57,7 +57,7 @@ async function main() {
   console.log('compact');
 
   const status = await client.maintenance.status();
-  assert.strictEqual(status.version, '3.6.8');
+  assert.strictEqual(status.version, '3.7.5');
   let bytes = 0;
   const snapshot = await client.maintenance.snapshot();
   await new Promise((resolve, reject) => {

@@ -75,7 +75,7 @@ assert told[0].compacted_revision == revision, (told[0].compacted_revision, revi
 print("compact")
 
 status = client.status()
-assert status.version == "3.6.8" and status.leader is not None and status.db_size > 0
+assert status.version == "3.7.5" and status.leader is not None and status.db_size > 0
 assert [m.name for m in client.members] == ["default"]
 with open(sys.argv[2], "wb") as image:
     client.snapshot(image)

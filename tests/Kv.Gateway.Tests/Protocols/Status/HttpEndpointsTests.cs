@@ -201,7 +201,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     public async Task Version_has_three_plain_integers()
     {
         var (_, body, response) = await Get("/version");
-        Assert.Matches("""^\{"etcdserver":"3\.6\.\d+","etcdcluster":"3\.6\.0","storage":"3\.6\.0","kvactors":"\d+\.\d+\.\d+[^"]*"\}$""", body);
+        Assert.Matches("""^\{"etcdserver":"3\.7\.\d+","etcdcluster":"3\.6\.0","storage":"3\.6\.0","kvactors":"\d+\.\d+\.\d+[^"]*"\}$""", body);
         Assert.Equal("application/json", response.Content.Headers.ContentType!.ToString());
         _probe.ClusterVersion = null;
         Assert.Contains("\"etcdcluster\":\"not_decided\",\"storage\":\"unknown\"", (await Get("/version")).Body, StringComparison.Ordinal);

@@ -19,7 +19,7 @@ public sealed class MaintenanceServiceTests(NodeHost node) : IClassFixture<NodeH
         var status = await node.Maintenance.StatusAsync(new StatusRequest());
         Assert.Equal(put.Header, status.Header);
         Assert.Equal((status.Header.MemberId, status.Header.RaftTerm), (status.Leader, status.RaftTerm));
-        Assert.Equal(("3.6.8", "3.6.0", 2_147_483_648), (status.Version, status.StorageVersion, status.DbSizeQuota));
+        Assert.Equal(("3.7.5", "3.6.0", 2_147_483_648), (status.Version, status.StorageVersion, status.DbSizeQuota));
         Assert.Empty(status.Errors);
         Assert.False(status.IsLearner);
         Assert.Equal(new DowngradeInfo(), status.DowngradeInfo);

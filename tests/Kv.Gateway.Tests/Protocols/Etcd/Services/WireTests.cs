@@ -160,7 +160,7 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
         Assert.Equal((200, "{\"health\":\"true\",\"reason\":\"\"}"), await node.GetAsync("/health"));
         var version = await node.GetAsync("/version");
         Assert.Equal(200, version.Http);
-        Assert.Contains("\"etcdserver\":\"3.6.8\",\"etcdcluster\":\"3.6.0\"", version.Body, StringComparison.Ordinal);
+        Assert.Contains("\"etcdserver\":\"3.7.5\",\"etcdcluster\":\"3.6.0\"", version.Body, StringComparison.Ordinal);
         Assert.Contains("etcd_server_has_leader 1", (await node.GetAsync("/metrics")).Body, StringComparison.Ordinal);
 
         var posted = await RawAsync(
