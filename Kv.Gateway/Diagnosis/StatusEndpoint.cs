@@ -1,9 +1,10 @@
-using System.Net;
 using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
+using Kv.Actors.State;
 using Kv.Gateway.Audit;
+using Kv.Gateway.Auth;
 using Kv.Gateway.CommandEndpoints;
 using Kv.Gateway.Diagnosis.Findings;
 using Kv.Gateway.Grpc;
@@ -42,8 +43,8 @@ internal sealed class StatusEndpoint(ProtocolContext context, MemberReports repo
         var query = await CommandHttp.ReadAsync(http, StatusWire.Default.StatusQuery, MaxBodyBytes).ConfigureAwait(false);
         var node = context.Node();
         var root = node.PublishedState.Current;
-        var caller = await FindCallerAsync(http, query.Login, root.Auth).ConfigureAwait(false);
-        var denial = root.CheckAdmin(caller);
+        var caller = await FindCallerAsync(http, query.Login, root).ConfigureAwait(false);
+        var denial = caller.Ok ? root.CheckAdmin(new AuthCaller(caller.Value.User, root.Auth.Revision)) : caller.Error;
         var isAdmin = denial == KvError.None;
         if (query.Bundle && !isAdmin)
         {
@@ -52,36 +53,26 @@ internal sealed class StatusEndpoint(ProtocolContext context, MemberReports repo
 
         var asked = query.Bundle ? reports.AskAsync(new MemberFiguresRequest { Bundle = true, ChecksNow = true }) : _reports.GetAsync();
         var facts = diagnosis.FactsOf(await asked.ConfigureAwait(false));
-        var user = root.Auth.FindAccess(caller, out _) == KvError.None ? caller.User : null;
-        var findings = await diagnosis.FindAsync(facts, user, isAdmin).ConfigureAwait(false);
+        var findings = await diagnosis.FindAsync(facts, caller.Value?.User, isAdmin).ConfigureAwait(false);
         return StatusReport.Of($"{node.Status.Cluster}", node.Status.Self, facts, findings, isAdmin);
     }
 
-    private async Task<AuthCaller> FindCallerAsync(HttpContext http, CommandLogin? login, AuthState auth)
+    /// <summary>Returns an error for a caller who is no user, and so sees only the health of the members.</summary>
+    /// <exception cref="RpcException">The password or the token is wrong.</exception>
+    private async Task<Outcome<Principal>> FindCallerAsync(HttpContext http, CommandLogin? login, StoreRoot root)
     {
-        if (login is null || !auth.IsEnabled)
+        var credentials = login is null ? Credentials.Of(http) : new Credentials { Login = (login.Name, login.Password) };
+        var found = await context.Authenticator.FindAsync(credentials, root, http).ConfigureAwait(false);
+        if (found.Error == KvError.AuthFailed && login is not null)
         {
-            var caller = context.Authorizer.FindCaller(new HttpCredentials(http), auth);
-            return caller.Ok ? caller.Value : throw ErrorMap.Exception(caller.Error);
+            await context.Audited(request => RecordRefusal(request, login.Name))(http).ConfigureAwait(false);
         }
 
-        var stored = auth.Users.GetValueOrDefault(login.Name)?.Login;
-        var takesPassword = stored is { IsWithoutPassword: false } && context.Node().Settings.Auth.Token.Length > 0;
-        var isValid = await context.Passwords.VerifyAsync(login.Password, takesPassword ? stored : null, http.RequestAborted).ConfigureAwait(false)
-            ?? throw ErrorMap.Exception(KvError.RequestTooManyRequests);
-        if (isValid)
-        {
-            return new AuthCaller(login.Name, auth.Revision);
-        }
-
-        await context.Audited(request => RecordRefusal(request, login.Name))(http).ConfigureAwait(false);
-        throw ErrorMap.Exception(KvError.AuthFailed);
+        return found.Error is KvError.AuthFailed or KvError.InvalidAuthToken or KvError.RequestTooManyRequests ? throw ErrorMap.Exception(found.Error) : found;
     }
 
-    private Task RecordRefusal(HttpContext http, string user)
+    private static Task RecordRefusal(HttpContext http, string user)
     {
-        var remote = http.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, http.Connection.RemotePort) : null;
-        context.FailedLogins.Add(user, ErrorMap.Text(KvError.AuthFailed), remote);
         AuditScope.Current?.LoginRefused(user);
         http.Response.StatusCode = StatusCodes.Status400BadRequest;
         return Task.CompletedTask;

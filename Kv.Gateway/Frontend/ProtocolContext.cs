@@ -14,6 +14,7 @@ namespace Kv.Gateway;
 /// <summary>The services that all protocols of a member share. Those that need the node are created on first use.</summary>
 internal sealed class ProtocolContext : IDisposable
 {
+    private readonly Lazy<Authenticator> _authenticator;
     private readonly Lazy<RequestAuthorizer> _authorizer;
     private readonly Lazy<PasswordHasher> _passwords;
     private readonly Lazy<MemberInsight> _insight;
@@ -23,7 +24,8 @@ internal sealed class ProtocolContext : IDisposable
     public ProtocolContext(KvServerOptions options, Func<KvNode> node, NodeMetrics metrics, ILoggerFactory logs, ILogger log, CancellationToken stopping)
     {
         (Options, Node, Metrics, Logs, Log, Stopping) = (options, node, metrics, logs, log, stopping);
-        _authorizer = new(() => new RequestAuthorizer(node(), Clock));
+        _authenticator = new(() => new Authenticator(node(), Clock) { Passwords = Passwords, FailedLogins = FailedLogins });
+        _authorizer = new(() => new RequestAuthorizer(node(), Authenticator));
         _passwords = new(() => new PasswordHasher(node().Settings.Auth.BcryptCost));
         _insight = new(() => new MemberInsight(node()));
         FailedLogins = new FailedLogins(logs.CreateLogger<FailedLogins>(), Clock);
@@ -68,6 +70,9 @@ internal sealed class ProtocolContext : IDisposable
     public CancellationToken Stopping { get; }
 
     /// <summary>Authenticates callers. The first use reads the keys for tokens, and throws if they are invalid.</summary>
+    public Authenticator Authenticator => _authenticator.Value;
+
+    /// <summary>Authorizes the calls of etcd's services.</summary>
     public RequestAuthorizer Authorizer => _authorizer.Value;
 
     /// <summary>Hashes and verifies passwords.</summary>

@@ -18,7 +18,7 @@ internal sealed class UiProtocol(ProtocolContext context, DiagnosisProtocol diag
         Diagnosis = diagnosis.Cluster,
         Inventory = inventory,
         Tree = tree,
-        Authorizer = () => context.Authorizer,
+        Authenticator = () => context.Authenticator,
         Calls = calls,
         Clock = context.Clock,
     });

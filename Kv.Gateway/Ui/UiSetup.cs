@@ -27,7 +27,7 @@ internal sealed record UiSetup
     public required INodeTree Tree { get; init; }
 
     /// <summary>Identifies the caller.</summary>
-    public required Func<RequestAuthorizer> Authorizer { get; init; }
+    public required Func<Authenticator> Authenticator { get; init; }
 
     /// <summary>Serves etcd's JSON API and the calls of an undo under <c>/v3/</c>.</summary>
     public required RequestDelegate Calls { get; init; }

@@ -3,7 +3,7 @@ using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.State;
-using Kv.Gateway.Grpc;
+using Kv.Gateway.Auth;
 
 namespace Kv.Gateway.Ui;
 
@@ -18,23 +18,21 @@ internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bo
     public bool IsAnonymous => Root.Auth.IsEnabled && Name is null;
 
     /// <summary>Authenticates a request.</summary>
-    /// <param name="setup">Provides the authorizer.</param>
+    /// <param name="setup">Provides the authenticator.</param>
     /// <param name="needsUser">Whether a request without a login is refused.</param>
     /// <exception cref="RpcException">UNAUTHENTICATED when the user must log in.</exception>
     public static async ValueTask<UiUser> FindAsync(HttpContext http, UiSetup setup, bool needsUser = true)
     {
-        var (call, authorizer) = (new HttpCredentials(http), setup.Authorizer());
-        var root = (await authorizer.FindRootAsync(call, linearizable: false).ConfigureAwait(false)).OrRefuse();
-        var caller = authorizer.FindCaller(call, root.Auth).OrRefuse();
-        var error = root.Auth.FindAccess(caller, out var access);
-        if (error == KvError.UserEmpty && !needsUser)
+        var (credentials, authenticator) = (Credentials.Of(http), setup.Authenticator());
+        var root = (await authenticator.FindRootAsync(credentials, http.RequestAborted).ConfigureAwait(false)).OrRefuse();
+        var found = await authenticator.FindAsync(credentials, root, http).ConfigureAwait(false);
+        if (found.Error == KvError.UserEmpty && !needsUser)
         {
             return new UiUser(root, null, KeyAccess.None, IsAdmin: false);
         }
 
-        return error == KvError.None
-            ? new UiUser(root, root.Auth.IsEnabled ? caller.User : null, access, root.CheckAdmin(caller) == KvError.None)
-            : throw UiResponse.Exception(error);
+        var user = found.OrRefuse();
+        return new UiUser(root, root.Auth.IsEnabled ? user.User : null, user.Access, user.IsAdmin);
     }
 
     /// <summary>Returns the state of the keys.</summary>

@@ -8,37 +8,33 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
 using Kv.Actors.Watch;
-using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http2.Calls;
-using Kv.Gateway.Tls;
 
 namespace Kv.Gateway.Auth;
 
-/// <summary>Finds the user behind a call's credentials and checks what that user may do. Used by every service.</summary>
+/// <summary>Takes the calls of etcd's services through the <see cref="Authenticator"/>, the permissions and the request gate.</summary>
 /// <remarks>
 /// A read's permissions are checked against the root that it reads. A write carries its user into the log, and its permissions are checked when it is applied.
 /// While auth is off, a call costs one comparison.
 /// </remarks>
 public sealed class RequestAuthorizer
 {
-    private const string TokenHeader = "token", AuthorizationHeader = "authorization", GatewayHeader = "grpcgateway-accept", Bearer = "Bearer ";
-
     private readonly KvNode _node;
-    private readonly TimeProvider _clock;
+    private readonly Authenticator _authenticator;
 
     /// <summary>Reads the keys of JWTs, if tokens are of that kind.</summary>
     /// <exception cref="InvalidDataException">The settings of tokens cannot be used.</exception>
     /// <exception cref="IOException">A key's file cannot be read.</exception>
     public RequestAuthorizer(KvNode node, TimeProvider clock)
+        : this(node, new Authenticator(node, clock))
     {
-        ArgumentNullException.ThrowIfNull(node);
-        (_node, _clock) = (node, clock);
-        Jwt = JwtOptions.IsAskedFor(node.Settings.Auth.Token) ? new JwtTokens(JwtOptions.Parse(node.Settings.Auth.Token), clock) : null;
     }
 
-    /// <summary>Signs and verifies JWTs; null when tokens are simple, or not used.</summary>
-    internal JwtTokens? Jwt { get; }
+    internal RequestAuthorizer(KvNode node, Authenticator authenticator) => (_node, _authenticator) = (node, authenticator);
+
+    /// <inheritdoc cref="Authenticator.Jwt"/>
+    internal JwtTokens? Jwt => _authenticator.Jwt;
 
     /// <summary>Finds the root that a call is served from.</summary>
     /// <param name="context">The call. If its token comes from a login that this member has not applied yet, it waits for that.</param>
@@ -47,10 +43,8 @@ public sealed class RequestAuthorizer
     {
         ArgumentNullException.ThrowIfNull(context);
         var root = _node.PublishedState.Current;
-        var needsLaterRoot = linearizable || root.Kv.IsReleased;
-        return needsLaterRoot || (root.Auth.IsEnabled && Jwt is null && TokenOf(context) is { } token && SimpleTokens.IndexOf(token) > root.AppliedIndex)
-            ? _node.Reads.LinearizableAsync(context.CancellationToken)
-            : ValueTask.FromResult<Outcome<StoreRoot>>(root);
+        var needsLaterRoot = linearizable || root.Kv.IsReleased || (root.Auth.IsEnabled && _authenticator.IsAhead(Credentials.Of(context), root));
+        return needsLaterRoot ? _node.Reads.LinearizableAsync(context.CancellationToken) : ValueTask.FromResult<Outcome<StoreRoot>>(root);
     }
 
     /// <summary>Finds the user that a call comes from: by its token, or else by its certificate.</summary>
@@ -62,48 +56,14 @@ public sealed class RequestAuthorizer
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(state);
-        if (!state.IsEnabled)
-        {
-            return AuthCaller.Anonymous;
-        }
-
-        if (TokenOf(context) is not { } token)
-        {
-            return CommonNameOf(context) is { } name ? new AuthCaller(name, state.Revision) : AuthCaller.Anonymous;
-        }
-
-        return FindCaller(token, state);
-    }
-
-    /// <summary>Finds the user of a token, in a state with auth enabled.</summary>
-    /// <returns>The user, or <see cref="KvError.InvalidAuthToken"/>.</returns>
-    internal Outcome<AuthCaller> FindCaller(string token, AuthState state)
-    {
-        if (Jwt is not null)
-        {
-            return Jwt.Find(token, _node.Status.Lineage) is { } signed ? signed : KvError.InvalidAuthToken;
-        }
-
-        return _node.Tokens.FindUser(token, state, MonotonicTime.Now(_clock)) is { } user ? new AuthCaller(user, state.Revision) : KvError.InvalidAuthToken;
+        return state.IsEnabled ? _authenticator.Identify(Credentials.Of(context), state) : AuthCaller.Anonymous;
     }
 
     /// <summary>Finds a call's user for display in the web UI; null when auth is off or the user is unknown.</summary>
     internal string? FindUser(ICallClient client)
     {
         var state = _node.PublishedState.Current.Auth;
-        if (!state.IsEnabled)
-        {
-            return null;
-        }
-
-        if ((client.Header(TokenHeader) ?? client.Header(AuthorizationHeader)) is { Length: > 0 } token)
-        {
-            token = WithoutScheme(token);
-            return Jwt is null ? _node.Tokens.FindUser(token, state, MonotonicTime.Now(_clock)) : Jwt.Find(token, _node.Status.Lineage)?.User;
-        }
-
-        var features = client switch { ICallTransport call => call.Features, HttpCallClient http => http.Features, _ => null };
-        return features?.Get<ClientCertificate>()?.CommonName;
+        return state.IsEnabled && _authenticator.Identify(Credentials.Of(client), state).Value is { User: { Length: > 0 } user } ? user : null;
     }
 
     /// <summary>Finds a call's user, and counts its connection for the user's tenant; empty if there is no valid user.</summary>
@@ -266,15 +226,4 @@ public sealed class RequestAuthorizer
 
         return new Write(request, new Requester(RequesterKind.Client, caller.User, context, GrpcCalls.Reader), caller);
     }
-
-    private static string? TokenOf(ServerCallContext context)
-    {
-        var token = context.Header(TokenHeader) ?? context.Header(AuthorizationHeader);
-        return token is null ? null : WithoutScheme(token);
-    }
-
-    private static string WithoutScheme(string token) => token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
-
-    /// <summary>The common name in the client's certificate. As in etcd, it is ignored for calls through the JSON gateway.</summary>
-    private static string? CommonNameOf(ServerCallContext context) => context.Header(GatewayHeader) is null ? context.CertificateName() : null;
 }

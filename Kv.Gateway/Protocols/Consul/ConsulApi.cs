@@ -22,10 +22,11 @@ internal sealed class ConsulApi : IAsyncDisposable
     private CheckCaller? _checkCaller;
 
     /// <summary>Creates the API. The member need not be running yet.</summary>
-    public ConsulApi(ConsulStore store, ConsulOptions options, ILogger log)
+    /// <param name="needsCertificates">Whether clients need a certificate.</param>
+    public ConsulApi(ConsulStore store, ConsulOptions options, bool needsCertificates, ILogger log)
     {
         (_store, _log) = (store, log);
-        _dns = options.DnsAddress is { } dns ? new DnsEndpoints(store, dns, log) : null;
+        _dns = options.DnsAddress is { } dns ? new DnsEndpoints(store, dns, needsCertificates, log) : null;
         IConsulEndpoints[] groups =
         [
             new AgentEndpoints(store, () => _dns?.Address),
@@ -174,7 +175,7 @@ internal sealed class ConsulApi : IAsyncDisposable
         return request.Memory is { } memory && !memory.HasRoomFor(responseBytes) ? ResponseBudget.ReportNoRoom(memory) : null;
     }
 
-    /// <summary>Checks the parameters of a request, and authenticates its sender before a body is read or a filter is compiled.</summary>
+    /// <summary>Checks the parameters of a request, and authenticates its sender before an endpoint runs or a filter is compiled.</summary>
     /// <exception cref="ConsulRefusal">The request is refused.</exception>
     private async ValueTask AdmitAsync(ConsulRequest request)
     {
@@ -189,28 +190,19 @@ internal sealed class ConsulApi : IAsyncDisposable
         }
 
         QueryParameters.Check(request);
-        if (request.Route == "/v1/catalog/datacenters")
+        if (request.Route != "/v1/catalog/datacenters")       // the list is the same in every datacenter
         {
-            return;                                            // the list is the same in every datacenter
+            _store.CheckDatacenter(request);
         }
 
-        var caller = _store.CallerOf(request);
-        if (HttpMethods.IsPut(request.Method) || request["filter"] is { Length: > 0 })
+        if (request.Route == "/v1/status/leader" && request["filter"] is not { Length: > 0 })
         {
-            // The local state is enough to admit a caller, because the endpoint checks permissions. To refuse one, it must be current.
-            var local = _store.Node.PublishedState.Current;
-            if (await caller.FindAccessAsync(local).ConfigureAwait(false) is { Ok: false } refused)
-            {
-                var current = await _store.Node.Reads.LinearizableAsync(caller.Aborted).ConfigureAwait(false);
-                var error = !current.Ok ? current.Error
-                    : ReferenceEquals(current.Value.Auth, local.Auth) ? refused.Error
-                    : (await caller.FindAccessAsync(current.Value).ConfigureAwait(false)).Error;
-                if (error != KvError.None)
-                {
-                    throw ConsulRefusal.Of(error);
-                }
-            }
+            return;                                            // the health probe of Consul's clients, which send no token with it
+        }
 
+        await _store.RequireUserAsync(request).ConfigureAwait(false);
+        if (request["filter"] is { Length: > 0 })
+        {
             request.ParseFilter();                             // a blocking query reports an invalid filter before it waits
         }
     }

@@ -9,12 +9,9 @@ namespace Kv.Gateway.Consul;
 internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions options) : IProtocol
 {
     private readonly ConsulApi _api = new(
-        new ConsulStore(
-            context.Node,
-            new ConsulUsers(context.Node, () => context.Authorizer, () => context.Passwords, context.FailedLogins),
-            context.Clock,
-            context.Stopping),
+        new ConsulStore(context.Node, () => context.Authenticator, context.Clock, context.Stopping),
         options,
+        context.Options.ClientTls.IsMutual,
         context.Log);
 
     /// <inheritdoc/>
@@ -29,10 +26,6 @@ internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions opti
         foreach (var url in options.ListenUrls)
         {
             log.ServingConsul(url.HostPort);
-            if (!url.IsTls && context.Options.ClientTls.IsMutual)
-            {
-                log.ConsulWithoutCertificates(url.HostPort);
-            }
         }
     }
 

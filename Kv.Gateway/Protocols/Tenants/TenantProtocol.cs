@@ -70,7 +70,7 @@ internal sealed class TenantProtocol(ProtocolContext context) : IProtocol
             throw Refusal(KvError.NotSupportedForLearner);
         }
 
-        var caller = new CommandCaller(new HttpCredentials(http), context, http.RequestAborted);
+        var caller = new CommandCaller(http, context, http.RequestAborted);
         var view = await _store.ReadAsync(caller).ConfigureAwait(false);
         return view.Ok ? view.Value : throw Refusal(((StoreError)view.Error).Code);
     }

@@ -101,7 +101,7 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
 
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, context.Stopping);
         var tally = new UndoTally(request.Value!.Limit);
-        var running = call(new CommandCaller(new HttpCredentials(http), context, ended.Token), request.Value, scope.Value, tally);
+        var running = call(new CommandCaller(http, context, ended.Token), request.Value, scope.Value, tally);
         AdapterResult<UndoReport> report;
         try
         {

@@ -1,8 +1,8 @@
 using System.Net;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Actors.Model;
+using Kv.Gateway.Auth;
 using Kv.Gateway.Http2;
-using Kv.Gateway.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -29,7 +29,7 @@ internal sealed class ResponseSender(ConnectionContext transport, ResponseMemory
         transport.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate ? SubjectName.Format(certificate.SubjectName) : null;
 
     /// <inheritdoc/>
-    public string? CertificateName { get; } = transport.Features.Get<ClientCertificate>()?.CommonName;
+    public string? CertificateName { get; } = Credentials.OfCertificate(transport.Features).CertificateName;
 
     /// <inheritdoc/>
     public ClientAccount? Account { get; } = transport.Features.Get<ClientAccount>();

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net;
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Auth;
-using Kv.Actors.Model;
 using Kv.Actors.State;
 
 namespace Kv.Gateway.Consul.Dns;
@@ -28,6 +27,9 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
 
     /// <summary>Whether the member has the cluster's data. Without the data, existing names would be reported as unknown.</summary>
     public Func<bool> HasData { get; init; } = static () => true;
+
+    /// <summary>Whether queries are refused without a user even while auth is off.</summary>
+    public bool NeedsUser { get; init; }
 
     /// <inheritdoc/>
     public bool IsReadable
@@ -97,7 +99,11 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
         return (known, new ServiceCatalog(root.Kv, access));
     }
 
-    private KeyAccess AccessIn(StoreRoot root) => root.Auth.FindAccess(user, out var access) == KvError.None ? access : KeyAccess.None;
+    private KeyAccess AccessIn(StoreRoot root)
+    {
+        var principal = NeedsUser && user.Length == 0 ? null : Principal.Of(root, user).Value;
+        return principal?.Access ?? KeyAccess.None;
+    }
 
     private DnsInstance Read(Placed placed)
     {

@@ -6,7 +6,8 @@ using Kv.Gateway.Logging;
 namespace Kv.Gateway.Consul.Dns;
 
 /// <summary>Serves Consul's DNS interface on one address, over UDP and TCP.</summary>
-internal sealed class DnsEndpoints(ConsulStore store, IPEndPoint address, ILogger log) : IAsyncDisposable
+/// <param name="needsCertificates">Whether the member's other clients need a certificate.</param>
+internal sealed class DnsEndpoints(ConsulStore store, IPEndPoint address, bool needsCertificates, ILogger log) : IAsyncDisposable
 {
     private DnsServer? _server;
 
@@ -18,9 +19,17 @@ internal sealed class DnsEndpoints(ConsulStore store, IPEndPoint address, ILogge
     public void Start()
     {
         var settings = store.Settings;
-        var names = new CatalogNames(() =>
-            store.Node.PublishedState.Current, settings.DnsDomain, settings.Datacenter, settings.DnsUser)
-        { HasData = () => store.Node.HasCurrentData, Clock = store.Clock };
+        var names = new CatalogNames(() => store.Node.PublishedState.Current, settings.DnsDomain, settings.Datacenter, settings.DnsUser)
+        {
+            HasData = () => store.Node.HasCurrentData,
+            NeedsUser = needsCertificates,
+            Clock = store.Clock,
+        };
+        if (settings.DnsUser.Length == 0 && (needsCertificates || store.Node.PublishedState.Current.Auth.IsEnabled))
+        {
+            log.DnsWithoutUser();
+        }
+
         var forwarder = settings.DnsForwarders.Count == 0 ? null : new DnsForwarder(settings.DnsForwarders, store.Clock);
         _server = new DnsServer(
             address, new DnsResponder(names, settings.DnsDomain, settings.Datacenter, forwarder is not null, store.Clock), forwarder, store.Clock, log);

@@ -39,7 +39,7 @@ internal sealed class ConsulRefusal(int status, string text) : Exception(text)
     public static ConsulRefusal Of(KvError error) => error switch
     {
         KvError.PermissionDenied or KvError.UserEmpty or KvError.AuthOldRevision => PermissionDenied(),
-        KvError.InvalidAuthToken => new ConsulRefusal(StatusCodes.Status403Forbidden, UnknownToken),
+        KvError.InvalidAuthToken or KvError.AuthFailed => new ConsulRefusal(StatusCodes.Status403Forbidden, UnknownToken),
         KvError.NoLeader or KvError.LeaderChanged or KvError.Timeout or KvError.TimeoutDueToLeaderFail
             or KvError.TimeoutDueToConnectionLost or KvError.DeadlineExceeded
             or KvError.ProposalDropped => Error(NoLeader),

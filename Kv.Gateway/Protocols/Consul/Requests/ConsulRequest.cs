@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Kv.Gateway.Auth;
 using Kv.Gateway.Config;
 using Kv.Gateway.Http2;
-using Kv.Gateway.Tls;
 using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Gateway.Consul.Requests;
@@ -106,8 +106,13 @@ internal sealed class ConsulRequest
         }
     }
 
-    /// <summary>The user name in the client certificate; null if certificates do not identify users.</summary>
-    public string? CertificateName => Http.Features.Get<ClientCertificate>()?.CommonName;
+    /// <summary>The token, which may be <c>USER:PASSWORD</c> for clients with a fixed configuration, or else the client certificate.</summary>
+    public Credentials Credentials => Token.Split(':', 2) switch
+    {
+        [""] => Credentials.OfCertificate(Http.Features),
+        [{ Length: > 0 } user, var password] => new Credentials { Login = (user, password) },
+        _ => new Credentials { Token = Token },
+    };
 
     /// <summary>The path and the parameters that determine the result. Identical queries have the same identity.</summary>
     public string Identity => string.Concat(

@@ -10,6 +10,7 @@ using Kv.Actors.Overload;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
+using Kv.Gateway.Auth;
 
 namespace Kv.Gateway.Consul.Requests;
 
@@ -17,16 +18,16 @@ namespace Kv.Gateway.Consul.Requests;
 internal sealed class ConsulStore
 {
     private readonly StoreClient _client;
-    private readonly ConsulUsers _users;
+    private readonly Func<Authenticator> _authenticator;
     private readonly BlockingQueries<ConsulAnswer> _queries;
 
     /// <param name="node">Returns the member. It is not called before the first request.</param>
-    /// <param name="users">Authenticates requests.</param>
+    /// <param name="authenticator">Returns the member's authenticator, likewise.</param>
     /// <param name="clock">The clock for all waits.</param>
     /// <param name="stopping">Cancelled when the member stops. Blocking queries then return, and the adapter's actors stop.</param>
-    public ConsulStore(Func<KvNode> node, ConsulUsers users, TimeProvider clock, CancellationToken stopping)
+    public ConsulStore(Func<KvNode> node, Func<Authenticator> authenticator, TimeProvider clock, CancellationToken stopping)
     {
-        (_client, _users) = (new StoreClient(node, clock, stopping), users);
+        (_client, _authenticator) = (new StoreClient(node, clock, stopping), authenticator);
         Adapter = new ConsulAdapter(_client);
         _queries = new BlockingQueries<ConsulAnswer>(_client, Adapter.Feed);
     }
@@ -51,16 +52,46 @@ internal sealed class ConsulStore
 
     /// <summary>Returns the sender of a request, for the adapter's methods.</summary>
     /// <exception cref="ConsulRefusal">The request is for another datacenter.</exception>
-    public IStoreCaller CallerOf(ConsulRequest request) => request.Datacenter is { } other && other != Settings.Datacenter
-        ? throw ConsulRefusal.Error("No path to datacenter")
-        : new Caller(_users, request);
+    public IStoreCaller CallerOf(ConsulRequest request)
+    {
+        CheckDatacenter(request);
+        return new Caller(this, request);
+    }
+
+    /// <exception cref="ConsulRefusal">The request is for another datacenter.</exception>
+    public void CheckDatacenter(ConsulRequest request)
+    {
+        if (request.Datacenter is { } other && other != Settings.Datacenter)
+        {
+            throw ConsulRefusal.Error("No path to datacenter");
+        }
+    }
+
+    /// <summary>Checks that a request comes from a user. The local state is enough to admit one, because the endpoint checks permissions.</summary>
+    /// <exception cref="ConsulRefusal">A current state has no such user, or there is no leader.</exception>
+    public async ValueTask RequireUserAsync(ConsulRequest request)
+    {
+        var local = _client.LocalState;
+        var found = await FindUserAsync(request, local).ConfigureAwait(false);
+        if (found.Ok)
+        {
+            return;
+        }
+
+        var current = (await _client.ReadLinearizableAsync(request.Http.RequestAborted).ConfigureAwait(false)).OrRefuse();
+        found = ReferenceEquals(current.Auth, local.Auth) ? found : await FindUserAsync(request, current).ConfigureAwait(false);
+        if (!found.Ok)
+        {
+            throw ConsulRefusal.Of(found.Error);
+        }
+    }
 
     /// <summary>Whether the gate sheds a write whose headers have just arrived.</summary>
     public bool ShedsWrite(ConsulRequest request) =>
-        _client.Gate.MayShedWrite(unreceived: 0) && _client.Gate.ShedsWriteOf(new Caller(_users, request).Origin, unreceived: 0, CallTime.Unknown);
+        _client.Gate.MayShedWrite(unreceived: 0) && _client.Gate.ShedsWriteOf(new Caller(this, request).Origin, unreceived: 0, CallTime.Unknown);
 
     /// <summary>Authenticates a request that is refused anyway, so that the audit log has its user.</summary>
-    public async ValueTask IdentifyAsync(ConsulRequest request) => await _users.FindAccessAsync(request, _client.LocalState).ConfigureAwait(false);
+    public async ValueTask IdentifyAsync(ConsulRequest request) => await FindUserAsync(request, _client.LocalState).ConfigureAwait(false);
 
     /// <summary>Authenticates a request and returns the state to serve it from.</summary>
     /// <exception cref="ConsulRefusal">Authentication failed, or there is no leader.</exception>
@@ -161,11 +192,25 @@ internal sealed class ConsulStore
         }
     }
 
+    /// <summary>Finds the user of a request in a state, and counts the request for it.</summary>
+    private async ValueTask<Outcome<Principal>> FindUserAsync(ConsulRequest request, StoreRoot root)
+    {
+        var credentials = root.Auth.IsEnabled ? request.Credentials : default;
+        var found = await _authenticator().FindAsync(credentials, root, request.Http).ConfigureAwait(false);
+        if (found.Value is { User: { Length: > 0 } user })
+        {
+            HttpSamples.LoggedIn(request.Http, user);
+            TenantConnections.Note(Node, user, request.Http.Features);
+        }
+
+        return found;
+    }
+
     private Requester RequesterOf(ConsulRequest request, StoreView view) => _client.RequesterOf(CallerOf(request)) with { User = view.User };
 
     private static byte[] FirstKeyOf(IReadOnlyList<KeyRange> ranges) => ranges is [var first, ..] ? first.Key : [];
 
-    private sealed class Caller(ConsulUsers users, ConsulRequest request) : IStoreCaller
+    private sealed class Caller(ConsulStore store, ConsulRequest request) : IStoreCaller
     {
         public CancellationToken Aborted => request.Http.RequestAborted;
 
@@ -192,8 +237,9 @@ internal sealed class ConsulStore
 
         public async ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root)
         {
-            (var access, User) = await users.FindAccessAsync(request, root).ConfigureAwait(false);
-            return access;
+            var found = await store.FindUserAsync(request, root).ConfigureAwait(false);
+            User = found.Value?.User ?? "";
+            return found.Ok ? found.Value.Access : found.Error;
         }
     }
 }

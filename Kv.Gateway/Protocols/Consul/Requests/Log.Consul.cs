@@ -7,10 +7,9 @@ public static partial class Log
     public static void ServingConsul(this ILogger log, string address) =>
         Write(log, LogLevel.Information, 100, "serving Consul's API", [("address", address)]);
 
-    /// <summary>Warns that a listener of Consul's API has no TLS although the other client listeners demand certificates.</summary>
-    public static void ConsulWithoutCertificates(this ILogger log, string address) => Write(
-        log, LogLevel.Warning, 109,
-        "Consul's API accepts clients without a certificate: --client-cert-auth applies only to https URLs in --listen-consul-urls", [("address", address)]);
+    /// <summary>Warns that DNS is closed because other clients need a credential.</summary>
+    public static void DnsWithoutUser(this ILogger log) =>
+        Write(log, LogLevel.Warning, 109, "Consul's DNS refuses all queries, because they have no credential: set kv.consul.dns-user", []);
 
     /// <summary>Logs the address of Consul's DNS.</summary>
     public static void ServingDns(this ILogger log, string address) =>

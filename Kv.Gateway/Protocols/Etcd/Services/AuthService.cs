@@ -19,7 +19,6 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
 {
     private const string SecretLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     private const int SecretLength = 16;
-    private const int MaxCredentialLength = 4096;
 
     /// <inheritdoc/>
     public override Task<AuthEnableResponse> AuthEnable(AuthEnableRequest request, ServerCallContext context) =>
@@ -52,7 +51,8 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
         var root = (await node.Reads.LinearizableAsync(context.CancellationToken).ConfigureAwait(false)).OrThrow();
         while (true)
         {
-            var error = await CheckPasswordAsync(root.Auth, request, context.CancellationToken).ConfigureAwait(false);
+            var error = await Authenticator.CheckPasswordAsync(passwords, root.Auth, request.Name, request.Password, context.CancellationToken)
+                .ConfigureAwait(false);
             if (error != KvError.None)
             {
                 if (error != KvError.AuthNotEnabled)
@@ -204,32 +204,6 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
     /// <inheritdoc/>
     public override Task<AuthRoleRevokePermissionResponse> RoleRevokePermission(AuthRoleRevokePermissionRequest request, ServerCallContext context) =>
         authorizer.ProposeAsync<AuthRoleRevokePermissionResponse>(new InternalRaftRequest { AuthRoleRevokePermission = request }, context);
-
-    private async Task<KvError> CheckPasswordAsync(AuthState state, AuthenticateRequest request, CancellationToken cancel)
-    {
-        if (!state.IsEnabled)
-        {
-            return KvError.AuthNotEnabled;
-        }
-
-        if (request.Name.Length > MaxCredentialLength || request.Password.Length > MaxCredentialLength)
-        {
-            return KvError.AuthFailed;                         // cannot be valid, and is too large to hold while waiting for bcrypt
-        }
-
-        var login = state.Users.GetValueOrDefault(request.Name)?.Login;
-        if (login is { IsWithoutPassword: true })
-        {
-            return KvError.NoPasswordUser;
-        }
-
-        return await passwords.VerifyAsync(request.Password, login, cancel).ConfigureAwait(false) switch
-        {
-            true => KvError.None,
-            false => KvError.AuthFailed,
-            null => KvError.RequestTooManyRequests,
-        };
-    }
 
     /// <summary>Hashes a password into the base64 form that requests carry.</summary>
     private async Task<string> HashAsync(string password)

@@ -50,7 +50,7 @@ internal sealed class ImportProtocol(ProtocolContext context) : IProtocol
     {
         try
         {
-            var caller = new CommandCaller(new HttpCredentials(http), context, http.RequestAborted);
+            var caller = new CommandCaller(http, context, http.RequestAborted);
             var progress = await RunAsync(http, caller).ConfigureAwait(false);
             if (!progress.Ok)
             {

@@ -3,6 +3,7 @@ using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Gateway.Auth;
 using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Tests.Services;
 using Kv.Testing;
@@ -86,7 +87,7 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
     public async Task A_query_waits_for_what_it_asked_about(string mode)
     {
         using var stopping = new CancellationTokenSource();
-        var store = new ConsulStore(() => node.Node, new ConsulUsers(() => node.Node, null!, null!, null!), TimeProvider.System, stopping.Token);
+        var store = new ConsulStore(() => node.Node, () => new Authenticator(node.Node, TimeProvider.System), TimeProvider.System, stopping.Token);
         var before = (await node.Kv.PutAsync(new PutRequest { Key = B("consul/test/a"), Value = B("1") })).Header.Revision;
         var reads = 0;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Gateway.Auth;
 using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Consul.Health;
 using Kv.Gateway.Consul.Requests;
@@ -104,7 +105,7 @@ public sealed class RegistrationTests(ConsulApiTests.Host node) : IClassFixture<
         using var stopping = new CancellationTokenSource();
         using var lines = new LineCount();
         var routes = new ConsulRoutes();
-        var store = new ConsulStore(() => node.Node, new ConsulUsers(() => node.Node, null!, null!, null!), TimeProvider.System, stopping.Token);
+        var store = new ConsulStore(() => node.Node, () => new Authenticator(node.Node, TimeProvider.System), TimeProvider.System, stopping.Token);
         new AgentServiceEndpoints(store, lines).AddTo(routes);
         foreach (var (machine, warnings) in new[] { ("10.0.0.1", 0), ("10.0.0.1", 0), ("10.0.0.2", 1), ("10.0.0.2", 1) })
         {
