@@ -1,10 +1,9 @@
 using Kv.Actors.Admission;
-using Kv.Actors.Auth;
 using Kv.Actors.Metrics;
-using Kv.Actors.Model;
 using Kv.Actors.Requests;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
+using Kv.Actors.Tenants.Claims;
 using Kv.Actors.Tenants.Definitions;
 using Kv.Actors.Tenants.Records;
 
@@ -20,7 +19,7 @@ internal sealed class TenantReports(RunningCore node, RequestGate gate, OpenClie
     /// <summary>Returns the tenants that a user may see: all for root, and otherwise the user's own.</summary>
     public static IReadOnlyList<Tenant> VisibleTo(StoreRoot root, string user)
     {
-        if (root.CheckAdmin(new AuthCaller(user, root.Auth.Revision)) == KvError.None)
+        if (IsAdmin(root, user))
         {
             return root.Tenants.All;
         }
@@ -29,7 +28,8 @@ internal sealed class TenantReports(RunningCore node, RequestGate gate, OpenClie
     }
 
     /// <summary>Reports on some tenants of a state, with the loads of all members.</summary>
-    public async Task<TenantList> ListAsync(StoreRoot root, IReadOnlyList<Tenant> tenants)
+    /// <param name="user">The reader. Only root learns which other tenant claims history.</param>
+    public async Task<TenantList> ListAsync(StoreRoot root, IReadOnlyList<Tenant> tenants, string user)
     {
         if (tenants.Count == 0)
         {
@@ -38,7 +38,8 @@ internal sealed class TenantReports(RunningCore node, RequestGate gate, OpenClie
 
         var answers = await peers.AskLoadsAsync().ConfigureAwait(false);
         var full = await history.FindFullAsync().ConfigureAwait(false);
-        var claimants = full.ToDictionary(static entry => entry.Tenant.Id, static entry => entry.Claimant);
+        var isAdmin = IsAdmin(root, user);
+        var claimants = full.ToDictionary(static entry => entry.Tenant.Id, entry => isAdmin ? entry.Claimant : HistoryClaims.WithoutName(entry.Claimant));
         var loads = answers.SelectMany(static answer => answer.Loads ?? []).Concat(LocalLoads()).ToLookup(static load => load.Id);
         var reports = tenants.Select(tenant => Report(root, tenant, [.. loads[tenant.Id]], claimants.GetValueOrDefault(tenant.Id)));
         var warnings = answers
@@ -82,6 +83,8 @@ internal sealed class TenantReports(RunningCore node, RequestGate gate, OpenClie
             metrics.WaitedSeconds.With(name).Set(load.WaitedSeconds);
         }
     }
+
+    private static bool IsAdmin(StoreRoot root, string user) => Principal.Of(root, user).Value is { IsAdmin: true };
 
     private static long KeysOf(StoreRoot root, Tenant tenant) => root.TenantSpace.RangesOf(tenant).Sum(root.Kv.Count);
 

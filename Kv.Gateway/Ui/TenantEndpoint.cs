@@ -11,7 +11,7 @@ internal sealed class TenantEndpoint(UiSetup setup)
     {
         var user = await UiUser.FindAsync(http, setup).ConfigureAwait(false);
         var visible = TenantReports.VisibleTo(user.Root, user.Name ?? "");
-        var list = await setup.Node().Tenants.Reports.ListAsync(user.Root, visible).ConfigureAwait(false);
+        var list = await setup.Node().Tenants.Reports.ListAsync(user.Root, visible, user.Name ?? "").ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json =>
         {
             json.WritePropertyName("tenants");

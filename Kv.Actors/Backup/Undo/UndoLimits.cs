@@ -2,6 +2,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.State;
+using Kv.Actors.Tenants.Records;
 using static System.FormattableString;
 
 namespace Kv.Actors.Undo;
@@ -15,6 +16,9 @@ internal sealed record UndoLimits(KeyMemoryLimit Memory, long QuotaBytes, long E
     private const int SparePart = 8;
 
     private const string Restart = "Restart the members one at a time with";
+
+    /// <summary>Whether the reader may know a tenant's name.</summary>
+    public Func<Tenant, bool> MayName { get; init; } = static _ => false;
 
     /// <summary>Checks the transactions of an undo against a state. It enumerates them once, and again if they do not fit.</summary>
     /// <param name="to">The revision to return to. The history before it is not needed.</param>
@@ -64,6 +68,8 @@ internal sealed record UndoLimits(KeyMemoryLimit Memory, long QuotaBytes, long E
         return forecast;
     }
 
+    private string LabelOf(Tenant tenant) => MayName(tenant) ? $"tenant {tenant.Name}" : "another tenant";
+
     private IEnumerable<string> Shortages(UndoForecast forecast)
     {
         var owner = Memory.Owner is null ? "" : $", the limit of member {Memory.Owner.Label}, which the majority needs";
@@ -74,7 +80,7 @@ internal sealed record UndoLimits(KeyMemoryLimit Memory, long QuotaBytes, long E
         }
         else if (forecast.Tenants.MaxBy(static tenant => tenant.MissingShareBytes) is { MissingShareBytes: > 0 } tenant)
         {
-            yield return Invariant($"It lacks {tenant.MissingShareBytes} bytes in the share of tenant {tenant.Tenant.Name} in {memory}. ")
+            yield return Invariant($"It lacks {tenant.MissingShareBytes} bytes in the share of {LabelOf(tenant.Tenant)} in {memory}. ")
                 + MoreMemory(forecast.AmpleMemoryBytes);
         }
 
@@ -92,8 +98,8 @@ internal sealed record UndoLimits(KeyMemoryLimit Memory, long QuotaBytes, long E
 
         foreach (var full in forecast.Tenants.Where(static one => one.Tenant.QuotaBytes > 0 && one.QuotaBytes > one.Tenant.QuotaBytes))
         {
-            var (name, quota) = (full.Tenant.Name, full.Tenant.QuotaBytes);
-            yield return Invariant($"It lacks {full.QuotaBytes - quota} bytes in the quota of tenant {name} ({quota} bytes). ")
+            var (name, quota) = (MayName(full.Tenant) ? full.Tenant.Name : "NAME", full.Tenant.QuotaBytes);
+            yield return Invariant($"It lacks {full.QuotaBytes - quota} bytes in the quota of {LabelOf(full.Tenant)} ({quota} bytes). ")
                 + Invariant($"Root can raise it with \"kvactors tenant set {name} --quota {WithSpare(full.QuotaBytes)}\".");
         }
     }

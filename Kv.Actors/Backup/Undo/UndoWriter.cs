@@ -29,7 +29,8 @@ internal sealed class UndoWriter(StoreClient store, string user, long previewRev
     {
         var (node, batches) = (store.Node, Batches);
         var memory = node.Settings.KeyCapacity.InCluster(root.Members, node.Status.Self, other => node.Peers.ConnectedSince(other) is not null);
-        var limits = new UndoLimits(memory, node.Settings.QuotaBytes, node.Settings.EventQuotaBytes);
+        var reader = Principal.Of(root, user).Value;
+        var limits = new UndoLimits(memory, node.Settings.QuotaBytes, node.Settings.EventQuotaBytes) { MayName = tenant => reader?.MayEnter(tenant) == true };
         var writes = steps.Where(step => step.IsWrite && !HasChanged(step, root) && !batches.IsTooLarge(step) && !_refusedLeases.ContainsKey(step.Lease));
         return RunAsync(() => limits.Check(root, batches.Pack(writes), to));
     }

@@ -17,23 +17,32 @@ public static class MetricsText
     private static readonly double[] _quantiles = [0, 0.25, 0.5, 0.75, 1];
 
     /// <summary>Writes all metrics.</summary>
-    public static string Write(MetricsRegistry registry)
+    public static string Write(MetricsRegistry registry) => Write(registry, namesTenants: true);
+
+    /// <summary>Writes the metrics.</summary>
+    /// <param name="namesTenants">False to leave out the series whose label <c>tenant</c> has a value.</param>
+    internal static string Write(MetricsRegistry registry, bool namesTenants)
     {
         ArgumentNullException.ThrowIfNull(registry);
         var page = new StringBuilder(64 * 1024);
         foreach (var family in registry.Families)
         {
-            Write(page, family);
+            Write(page, family, hiddenLabel: namesTenants ? -1 : family.Labels.ToList().IndexOf("tenant"));
         }
 
         return page.ToString();
     }
 
-    private static void Write(StringBuilder page, MetricFamily family)
+    private static void Write(StringBuilder page, MetricFamily family, int hiddenLabel)
     {
         var started = false;
         foreach (var (values, instrument) in family.Series())
         {
+            if (hiddenLabel >= 0 && values[hiddenLabel].Length > 0)
+            {
+                continue;
+            }
+
             if (!started)
             {
                 page.Append("# HELP ").Append(family.Name).Append(' ').Append(Escape(family.Help, quotes: false)).Append('\n');

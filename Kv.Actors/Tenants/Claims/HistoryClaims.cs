@@ -26,6 +26,9 @@ internal sealed class HistoryClaims(TimeSpan maxClaim, TimeSpan retention, long 
     private readonly Lock _gate = new();
     private readonly RevisionSamples _samples = new();
 
+    /// <summary>Returns the claimant of an oldest claim as other tenants may see it.</summary>
+    public static string? WithoutName(string? claimant) => claimant is null or Retention ? claimant : "another tenant";
+
     /// <summary>Returns the oldest claim; null if there is none. Call it regularly, because it also samples the revision.</summary>
     public HistoryClaim? Oldest(StoreRoot root, MonotonicTime now)
     {

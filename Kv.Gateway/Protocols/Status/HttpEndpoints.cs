@@ -12,36 +12,54 @@ public static class HttpEndpoints
     /// <param name="probe">The node.</param>
     /// <param name="metrics">The node's metrics.</param>
     /// <param name="log">For failed health checks.</param>
-    public static RequestDelegate ClientPages(INodeProbe probe, NodeMetrics metrics, ILogger log)
+    public static RequestDelegate ClientPages(INodeProbe probe, NodeMetrics metrics, ILogger log) => ClientPages(probe, metrics, log, AnyoneAsync);
+
+    /// <summary>Serves metrics, health and version, and a 404 for everything else.</summary>
+    public static RequestDelegate Pages(INodeProbe probe, NodeMetrics metrics, ILogger log) => MetricsAnd(probe, metrics, log, AnyoneAsync, VersionOnly(probe));
+
+    /// <summary>The pages of <c>--listen-metrics-urls</c>: metrics and health, and a 404 for everything else.</summary>
+    public static RequestDelegate MetricsOnly(INodeProbe probe, NodeMetrics metrics, ILogger log) =>
+        MetricsAnd(probe, metrics, log, AnyoneAsync, TextResponses.UnknownPath);
+
+    /// <summary>Serves all pages of the client port, and a 404 for everything else.</summary>
+    /// <param name="seesTenants">Whether the sender of a request gets the metrics that name tenants.</param>
+    internal static RequestDelegate ClientPages(INodeProbe probe, NodeMetrics metrics, ILogger log, Func<HttpContext, ValueTask<bool>> seesTenants)
     {
-        var pages = Pages(probe, metrics, log);
+        var pages = MetricsAnd(probe, metrics, log, seesTenants, VersionOnly(probe));
         return context => context.Request.Path.Value == "/debug/vars" ? Variables(context) : pages(context);
     }
 
-    /// <summary>Serves metrics, health and version, and a 404 for everything else.</summary>
-    public static RequestDelegate Pages(INodeProbe probe, NodeMetrics metrics, ILogger log)
+    private static ValueTask<bool> AnyoneAsync(HttpContext context) => ValueTask.FromResult(true);
+
+    private static RequestDelegate VersionOnly(INodeProbe probe)
     {
         var version = Version(probe);
-        return MetricsAnd(probe, metrics, log, context => context.Request.Path.Value == "/version" ? version(context) : TextResponses.UnknownPath(context));
+        return context => context.Request.Path.Value == "/version" ? version(context) : TextResponses.UnknownPath(context);
     }
 
-    /// <summary>The pages of <c>--listen-metrics-urls</c>: metrics and health, and a 404 for everything else.</summary>
-    public static RequestDelegate MetricsOnly(INodeProbe probe, NodeMetrics metrics, ILogger log) => MetricsAnd(probe, metrics, log, TextResponses.UnknownPath);
-
     /// <summary>Matches paths exactly, as Go does. ASP.NET Core routing would ignore case and a trailing slash.</summary>
-    private static RequestDelegate MetricsAnd(INodeProbe probe, NodeMetrics metrics, ILogger log, RequestDelegate others)
+    private static RequestDelegate MetricsAnd(
+        INodeProbe probe, NodeMetrics metrics, ILogger log, Func<HttpContext, ValueTask<bool>> seesTenants, RequestDelegate others)
     {
         var health = new HealthEndpoints(probe, metrics, log);
-        var text = new CachedResult<byte[]>(
-            () => Task.FromResult(Encoding.UTF8.GetBytes(MetricsText.Write(metrics.Registry))), TimeSpan.Zero, TimeProvider.System);
+        var (complete, withoutTenants) = (TextOf(namesTenants: true), TextOf(namesTenants: false));
         return context => context.Request.Path.Value switch
         {
-            "/metrics" => MetricsPage(context, metrics, text),
+            "/metrics" => MetricsAsync(context),
             "/health" => health.Health(context),
             { } path when IsUnder(path, "/livez") => health.Live(context),
             { } path when IsUnder(path, "/readyz") => health.Ready(context),
             _ => others(context),
         };
+
+        CachedResult<byte[]> TextOf(bool namesTenants) =>
+            new(() => Task.FromResult(Encoding.UTF8.GetBytes(MetricsText.Write(metrics.Registry, namesTenants))), TimeSpan.Zero, TimeProvider.System);
+
+        async Task MetricsAsync(HttpContext context)
+        {
+            var text = await seesTenants(context).ConfigureAwait(false) ? complete : withoutTenants;
+            await MetricsPage(context, metrics, text).ConfigureAwait(false);
+        }
 
         static bool IsUnder(string path, string page) =>
             path.StartsWith(page, StringComparison.Ordinal) && (path.Length == page.Length || path[page.Length] == '/');

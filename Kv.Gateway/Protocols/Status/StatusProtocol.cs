@@ -1,3 +1,4 @@
+using Kv.Gateway.Auth;
 using Kv.Gateway.Config;
 using Kv.Gateway.Kestrel;
 
@@ -7,6 +8,7 @@ namespace Kv.Gateway.Http;
 internal sealed class StatusProtocol(ProtocolContext context) : IProtocol
 {
     private readonly NodeProbe _probe = new(context.Node, context.Listening.Task);
+    private volatile bool _hasNode;
 
     /// <inheritdoc/>
     public IEnumerable<Listener> Listeners => context.Options.ListenMetricsUrls is { Count: > 0 } urls
@@ -20,11 +22,12 @@ internal sealed class StatusProtocol(ProtocolContext context) : IProtocol
         .Select(static pattern => new ClientRoute(pattern, IsReplaceable: true));
 
     /// <summary>Returns the last step of the pipeline: it answers unknown paths itself, as Go's server does, and never calls <paramref name="next"/>.</summary>
-    public RequestDelegate Use(RequestDelegate next) => HttpEndpoints.ClientPages(_probe, context.Metrics, context.Log);
+    public RequestDelegate Use(RequestDelegate next) => HttpEndpoints.ClientPages(_probe, context.Metrics, context.Log, IsAdminAsync);
 
     /// <inheritdoc/>
     public void OnNodeStarted()
     {
+        _hasNode = true;
         foreach (var (name, stage, isOpen) in FeatureGates.List(context.Options.FeatureGates))
         {
             context.Metrics.FeatureEnabled.With(name, stage).Set(isOpen);
@@ -33,4 +36,16 @@ internal sealed class StatusProtocol(ProtocolContext context) : IProtocol
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    /// <summary>An application's web server can ask before the node runs.</summary>
+    private async ValueTask<bool> IsAdminAsync(HttpContext http)
+    {
+        if (!_hasNode)
+        {
+            return false;
+        }
+
+        var found = await context.Authenticator.FindAsync(Credentials.Of(http), context.Node().PublishedState.Current, http).ConfigureAwait(false);
+        return found.Value is { IsAdmin: true };
+    }
 }

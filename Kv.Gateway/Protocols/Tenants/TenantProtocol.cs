@@ -84,7 +84,7 @@ internal sealed class TenantProtocol(ProtocolContext context) : IProtocol
             throw Invalid(view.Access.IsUnlimited ? $"there is no tenant {query.Name}" : $"the user does not belong to a tenant {query.Name}");
         }
 
-        return await _store.Tenants.Reports.ListAsync(view.Root, tenants).ConfigureAwait(false);
+        return await _store.Tenants.Reports.ListAsync(view.Root, tenants, view.User).ConfigureAwait(false);
     }
 
     private async Task<TenantList> EditAsync(HttpContext http, StoreView view)
@@ -100,7 +100,7 @@ internal sealed class TenantProtocol(ProtocolContext context) : IProtocol
 
         await RecordAsync(edit).ConfigureAwait(false);
         var root = _store.LocalState;
-        var list = await _store.Tenants.Reports.ListAsync(root, root.Tenants.Find(edit.Name) is { } tenant ? [tenant] : []).ConfigureAwait(false);
+        var list = await _store.Tenants.Reports.ListAsync(root, root.Tenants.Find(edit.Name) is { } tenant ? [tenant] : [], view.User).ConfigureAwait(false);
         return list with { Warnings = [.. result.Warnings, .. list.Warnings] };
     }
 

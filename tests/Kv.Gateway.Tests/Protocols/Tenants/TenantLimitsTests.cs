@@ -3,8 +3,10 @@ using Grpc.Core;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Tests.Commands;
 using Kv.Gateway.Tests.Consul;
 using Kv.Gateway.Tests.Services;
+using Kv.Gateway.Tests.Ui;
 using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
@@ -42,12 +44,55 @@ public sealed class TenantLimitsTests : IAsyncLifetime
         await Member.Kv.RangeAsync(new RangeRequest { Key = B("b/k"), Revision = 1 }, _b);
         await FailsAsync(StatusCode.ResourceExhausted, ErrorMap.Text(KvError.TenantHistoryClaimed), Member.Kv.PutAsync(Put("a/k"), _a));
         var report = await _host.ShowAsync("a");
-        Assert.Equal(("tenant b", 2), ((string?)report["heldBy"], (int)report["refusals"]!));
+        Assert.Equal(("another tenant", 2), ((string?)report["heldBy"], (int)report["refusals"]!));
 
         await Member.Kv.CompactAsync(new CompactionRequest { Revision = revision }, _b);
         await Eventually.HoldsAsync(() => Teams.State.Kv.FinishedCompactRevision == revision);     // the leader's own check may have been first
         await Member.Kv.PutAsync(Put("a/k"), _a);
         await FailsAsync(StatusCode.PermissionDenied, AuthHost.Denied, Member.Kv.CompactAsync(new CompactionRequest(), await Member.LoginAsync("none")));
+    }
+
+    [Fact]
+    public async Task Only_root_sees_whose_claim_keeps_a_tenant_full()
+    {
+        Assert.Equal(0, (await _host.RunAsync("set b --history 1h")).ExitCode);
+        await FillAsync();
+        await Member.Kv.CompactAsync(new CompactionRequest { Revision = Teams.State.Kv.CurrentRevision }, _a);
+        using var page = new UiClient(Member.Endpoint, _a);
+
+        Assert.Contains("claimed by --history of tenant b", (await _host.RunAsync("list")).Output, StringComparison.Ordinal);
+        Assert.Contains("claimed by another tenant", (await _host.RunAsync("list", "a")).Output, StringComparison.Ordinal);
+        Assert.Equal("another tenant", (string?)(await page.GetAsync("api/tenants"))["tenants"]![0]!["heldBy"]);
+        Assert.DoesNotContain("tenant b", (await page.GetAsync("api/overview")).ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_metrics_on_the_client_port_name_tenants_only_for_root()
+    {
+        Assert.Contains("tenant=\"b\"", await MetricsAsync(await Member.RootAsync()), StringComparison.Ordinal);
+        foreach (var login in (Metadata[])[_a, []])
+        {
+            var page = await MetricsAsync(login);
+            Assert.Contains("etcd_server_has_leader 1", page, StringComparison.Ordinal);
+            Assert.DoesNotContain("tenant=\"b\"", page, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task An_undo_that_does_not_fit_names_another_tenant_only_for_root()
+    {
+        await Member.PermitAsync("b", "a/");
+        var before = (await Member.Kv.PutAsync(Put("a/k", 60_000), _a)).Header.Revision;
+        await Member.Kv.PutAsync(Put("a/k"), _a);
+
+        Assert.Contains("quota of tenant a", await UndoAsync("root"), StringComparison.Ordinal);
+        Assert.Contains("quota of another tenant", await UndoAsync("b"), StringComparison.Ordinal);
+
+        async Task<string> UndoAsync(string user)
+        {
+            var run = await CommandRun.OfAsync(["undo", "--prefix=a/", $"--to={before}", $"--endpoints={Member.Endpoint}", $"--user={user}:{user}"]);
+            return run.Output + run.Error;
+        }
     }
 
     [Fact]
@@ -71,7 +116,7 @@ public sealed class TenantLimitsTests : IAsyncLifetime
         await Member.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 }, _b);
         await Member.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 1 }, _a);
         await Teams.CreateSessionAsync("a");
-        Assert.Equal(98, await Member.MetricAsync("kvactors_tenant_leases{tenant=\"a\"}"));
+        Assert.Contains("kvactors_tenant_leases{tenant=\"a\"} 98\n", await MetricsAsync(await Member.RootAsync()), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -212,6 +257,13 @@ public sealed class TenantLimitsTests : IAsyncLifetime
     }
 
     private static PutRequest Put(string key, int bytes = 1) => new() { Key = B(key), Value = ByteString.CopyFrom(new byte[bytes]) };
+
+    private async Task<string> MetricsAsync(Metadata login)
+    {
+        using var http = new HttpClient();
+        http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", login.GetValue("token"));
+        return await http.GetStringAsync(new Uri($"http://{Member.Endpoint}/metrics"));
+    }
 
     private async Task FillAsync()
     {
