@@ -103,19 +103,10 @@ internal static class SettingConflicts
 
     private static IEnumerable<string> OfZooKeeperLogins(GivenSettings settings, List<string> changed, bool hasCertificates)
     {
-        var requiresLogin = settings.File.Switch("kv.zookeeper.require-authentication");
-        var requiresUser = settings.File.Switch("kv.zookeeper.require-user") == true;
-        var hasUsers = hasCertificates || changed.Contains("kv.zookeeper.sasl-users");
-        if (requiresUser && requiresLogin == false)
-        {
-            yield return "kv.zookeeper.require-authentication = off has no effect while require-user is on";
-        }
-
-        if (requiresUser && !hasUsers)
-        {
-            yield return "kv.zookeeper.require-user refuses every client: set sasl-users, or use an https URL with --client-cert-auth";
-        }
-        else if (requiresLogin == true && !hasUsers && !changed.Contains("kv.zookeeper.super-digest"))
+        string[] keys = ["kv.zookeeper.require-authentication", ZooKeeperSettings.RequireUserKey];
+        var requiresLogin = keys.Any(key => settings.File.Switch(key) == true);
+        var hasLogins = hasCertificates || changed.Contains("kv.zookeeper.sasl-users") || changed.Contains("kv.zookeeper.super-digest");
+        if (requiresLogin && !hasLogins)
         {
             yield return "kv.zookeeper.require-authentication refuses every client: set sasl-users, or use an https URL with --client-cert-auth";
         }

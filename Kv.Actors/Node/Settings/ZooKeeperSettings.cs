@@ -10,6 +10,9 @@ internal sealed record ZooKeeperSettings
 {
     public const string MaxWatchBytesKey = "kv.zookeeper.max-watch-bytes";
 
+    /// <summary>Files of 0.5.0 may have this key. <c>on</c> counts as <c>require-authentication = on</c>.</summary>
+    public const string RequireUserKey = "kv.zookeeper.require-user";
+
     /// <summary>The room that a log entry needs beside a request, for the caller's ids.</summary>
     public const int EntryOverheadBytes = 2 * Identities.MaxBytes;
 
@@ -47,11 +50,11 @@ internal sealed record ZooKeeperSettings
     /// <summary>Passwords of the DIGEST-MD5 users, by name.</summary>
     public required IReadOnlyDictionary<string, string> SaslUsers { get; init; }
 
-    /// <summary>Whether clients must authenticate; null if they must while etcd's authentication is enabled.</summary>
-    public required bool? RequiresAuthentication { get; init; }
+    /// <summary>Whether a client can authenticate after it has opened its session.</summary>
+    public bool HasLogins => SaslUsers.Count > 0 || SuperDigest.Length > 0;
 
-    /// <summary>Whether a client's certificate or SASL name must be one of etcd's users.</summary>
-    public required bool RequiresUser { get; init; }
+    /// <summary>Whether clients must authenticate even while etcd's authentication is disabled.</summary>
+    public required bool RequiresAuthentication { get; init; }
 
     /// <summary>The four-letter words that are answered.</summary>
     public required IReadOnlyList<string> Words { get; init; }
@@ -75,17 +78,19 @@ internal sealed record ZooKeeperSettings
                 ? digest
                 : throw new ConfigurationException("kv.zookeeper.super-digest must be empty, or NAME: followed by the Base64 of the SHA-1 of NAME:PASSWORD"),
             SaslUsers = ReadUsers(Strings(config, "kv.zookeeper.sasl-users")),
-            RequiresAuthentication = config.GetString("kv.zookeeper.require-authentication") switch
-            {
-                "auto" => null,
-                "on" or "true" or "yes" => true,
-                "off" or "false" or "no" => false,
-                var other => throw new ConfigurationException($"kv.zookeeper.require-authentication is \"{other}\": it must be auto, on or off"),
-            },
-            RequiresUser = Switch(config, "kv.zookeeper.require-user"),
+            RequiresAuthentication = (config.HasPath(RequireUserKey) && Switch(config, RequireUserKey)) || ReadRequiresAuthentication(config),
             Words = [.. Strings(config, "kv.zookeeper.four-letter-words").SelectMany(static word => ReadWord(word))],
         };
     }
+
+    private static bool ReadRequiresAuthentication(Config config) => config.GetString("kv.zookeeper.require-authentication") switch
+    {
+        "auto" => false,
+        "on" or "true" or "yes" => true,
+        "off" or "false" or "no" => throw new ConfigurationException(
+            "ZooKeeper's clients must be users while authentication is enabled: remove kv.zookeeper.require-authentication = off"),
+        var other => throw new ConfigurationException($"kv.zookeeper.require-authentication is \"{other}\": it must be auto or on"),
+    };
 
     private static bool IsDigest(string text) =>
         text.Split(':') is [_, var hash] && Base64Text.TryDecode(hash, new byte[20], out var bytes) && bytes == 20;

@@ -19,7 +19,7 @@ internal sealed class TenantAccess(AuthState auth, TenantSet tenants)
 
     public string? WhyLockedOut(Tenant tenant)
     {
-        var user = auth.IsEnabled ? tenant.Users.FirstOrDefault(user => !CanUseAll(user, _ranges[tenant.Id])) : null;
+        var user = auth.IsEnabled ? tenant.Users.FirstOrDefault(user => !CanUseAll(user, _ranges[tenant.Id]) || LacksSubtrees(user, tenant)) : null;
         return user is null ? null : $"its user \"{user}\" lacks permissions of the role {tenant.RoleName}";
     }
 
@@ -36,6 +36,9 @@ internal sealed class TenantAccess(AuthState auth, TenantSet tenants)
     }
 
     private KeyAccess AccessOf(string user) => auth.FindAccess(user, out var access) == KvError.None ? access : KeyAccess.None;
+
+    private bool LacksSubtrees(string user, Tenant tenant) =>
+        tenant.Subtrees.Count > 0 && auth.Users.GetValueOrDefault(user) is { IsAdmin: false } known && !known.Has(tenant.RoleName);
 
     private bool CanUseAll(string user, KeyRange[] ranges)
     {

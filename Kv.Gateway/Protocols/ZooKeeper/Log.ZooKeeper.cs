@@ -7,12 +7,6 @@ public static partial class Log
     public static void ServingZooKeeper(this ILogger log, string address) =>
         Write(log, LogLevel.Information, 150, "serving ZooKeeper's client protocol", [("address", address)]);
 
-    /// <summary>Warns that a ZooKeeper listener has no TLS although the other client listeners demand certificates.</summary>
-    public static void ZooKeeperWithoutCertificates(this ILogger log, string address) => Write(
-        log, LogLevel.Warning, 151,
-        "ZooKeeper's port accepts clients without a certificate: --client-cert-auth applies only to https URLs in --listen-zookeeper-urls",
-        [("address", address)]);
-
     /// <summary>Logs a connection that the member has closed because of a fault or a limit.</summary>
     public static void ZooKeeperConnectionClosed(this ILogger log, string remote, string session, string reason, long unlogged) => Write(
         log, LogLevel.Warning, 152, "closed a ZooKeeper connection",

@@ -32,10 +32,6 @@ internal sealed class ZooKeeperProtocol(ProtocolContext context, ZooKeeperOption
         foreach (var url in options.ListenUrls)
         {
             log.ServingZooKeeper(url.HostPort);
-            if (!url.IsTls && context.Options.ClientTls.IsMutual)
-            {
-                log.ZooKeeperWithoutCertificates(url.HostPort);
-            }
         }
     }
 

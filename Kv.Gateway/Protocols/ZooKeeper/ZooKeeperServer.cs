@@ -85,7 +85,7 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
             return null;
         }
 
-        if (await words.TryAnswerAsync(Encoding.ASCII.GetString(head), pipe.Output, either.Token).ConfigureAwait(false))
+        if (await words.TryAnswerAsync(Encoding.ASCII.GetString(head), socket.CertificateName, pipe.Output, either.Token).ConfigureAwait(false))
         {
             return null;
         }

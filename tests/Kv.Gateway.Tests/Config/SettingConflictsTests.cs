@@ -25,7 +25,6 @@ public sealed class SettingConflictsTests
     [InlineData("--enable-zookeeper", "kv.zookeeper.max-history-bytes = 1GiB", "a quarter of --quota-backend-bytes")]
     [InlineData("--enable-zookeeper", "kv.zookeeper.require-authentication = on", "refuses every client")]
     [InlineData("--enable-zookeeper", "kv.zookeeper { require-user = on, sasl-users = [] }", "refuses every client")]
-    [InlineData("--enable-zookeeper", "kv.zookeeper { require-user = on, require-authentication = off, sasl-users = [\"a:secret\"] }", "has no effect")]
     [InlineData("", "kv.zookeeper.sasl-users = [\"a:secret\"]", "without --enable-zookeeper, these have no effect: kv.zookeeper.sasl-users")]
     [InlineData("", "kv.zookeeper { max-request-bytes = much, sweep-interval = null }", "without --enable-zookeeper")]
     [InlineData("--listen-consul-urls=http://10.0.0.1:8500", "", "kv.consul.listen-urls (--listen-consul-urls)")]

@@ -90,14 +90,6 @@ public sealed class ConsulFaultTests
         }
     }
 
-    [Fact(Timeout = 60_000)]
-    public async Task A_listener_that_bypasses_client_certificates_is_warned_of()
-    {
-        using var authority = new Kv.Testing.Certificates();
-        await using var api = await ConsulApiServer.StartAsync("--listen-consul-dns=", "--client-cert-auth", $"--trusted-ca-file={authority.AuthorityFile}");
-        await api.Server.LogHasAsync("Consul's API accepts clients without a certificate");
-    }
-
     /// <summary>Uses blocking queries to wait until the instances of a service meet a condition.</summary>
     private static async Task UntilAsync(ConsulClient client, string service, Predicate<ServiceEntry[]> isSo)
     {

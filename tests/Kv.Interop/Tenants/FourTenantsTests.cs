@@ -22,7 +22,6 @@ public sealed class FourTenantsTests : IDisposable
     public async Task While_each_tenant_fills_its_quota_compacts_and_floods_the_others_see_no_error()
     {
         Array.ForEach(["member", "root", "east", "west", "web", "jobs"], name => _certificates.Make(name, "127.0.0.1"));
-        await File.WriteAllTextAsync(In("member.conf"), "kv.zookeeper.require-user = on");
         await using var members = await new ProcessCluster(3, configure: Configure).StartAsync();
         await RunAsRootAsync("etcdctl user add root --no-password; etcdctl auth enable");
         Assert.Matches(@"\njobs +0B +256MiB", await RunAsRootAsync(Manual.Commands(Page, "Set up four tenants").Single()));
@@ -54,7 +53,7 @@ public sealed class FourTenantsTests : IDisposable
             $"--cert-file={In("member.pem")}", $"--key-file={In("member-key.pem")}", $"--trusted-ca-file={In("ca.pem")}", "--client-cert-auth",
             "--election-timeout=3000",                         // other tests share the processors
             "--enable-consul", $"--listen-consul-urls=https://127.0.0.1:{_consulPorts[^1]}", "--listen-consul-dns=",
-            "--enable-zookeeper", $"--listen-zookeeper-urls=https://127.0.0.1:{_zooKeeperPorts[^1]}", $"--hocon={In("member.conf")}");
+            "--enable-zookeeper", $"--listen-zookeeper-urls=https://127.0.0.1:{_zooKeeperPorts[^1]}");
     }
 
     private Task<KubeApiServer> StartKubernetesAsync(string tenant, ProcessCluster members) => KubeApiServer.StartAsync(

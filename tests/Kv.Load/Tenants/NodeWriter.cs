@@ -10,7 +10,11 @@ namespace Kv.Load.Tenants;
 /// <summary>A minimal ZooKeeper client that overwrites one node, in a session of four seconds.</summary>
 internal static class NodeWriter
 {
-    private const int Create = 1, GetData = 4, SetData = 5, PingXid = -2;
+    /// <summary>The digest of the login that the client uses. It names no user, so its writes count for the tenant of their node.</summary>
+    public const string SuperDigest = "admin:gFryqDeujyN+ivrspw3xyzIRBuU=";
+
+    private const string SuperLogin = "admin:PASSWORD";
+    private const int Create = 1, GetData = 4, SetData = 5, Auth = 100, PingXid = -2, AuthXid = -4;
 
     /// <summary>Returns the number of writes.</summary>
     /// <exception cref="IOException">A write failed, or the server closed the connection.</exception>
@@ -20,6 +24,7 @@ internal static class NodeWriter
         await client.ConnectAsync(IPAddress.Loopback, port);
         var stream = client.GetStream();
         await CallAsync(stream, Sized([.. new byte[12], .. Number(4000), .. new byte[8], .. Sized(new byte[16])]));
+        await CallAsync(stream, Sized([.. Number(AuthXid), .. Number(Auth), .. Number(0), .. Text("digest"), .. Text(SuperLogin)]));
         byte[] openAcl = [.. Number(1), .. Number(31), .. Text("world"), .. Text("anyone")];
         await CallAsync(stream, Sized([.. Number(1), .. Number(Create), .. Text(path), .. Sized([]), .. openAcl, .. Number(0)]));
 

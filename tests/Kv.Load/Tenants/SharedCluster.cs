@@ -15,7 +15,7 @@ internal sealed class SharedCluster : IDisposable
     private SharedCluster(ServerKind kind, string folder)
     {
         var hocon = Path.Combine(folder, "shared.conf");
-        File.WriteAllText(hocon, "kv.zookeeper.require-authentication = off");
+        File.WriteAllText(hocon, $"kv.zookeeper.super-digest = \"{NodeWriter.SuperDigest}\"");
         var members = new ProcessCluster(3, folder: folder);
         for (var i = 0; i < members.Count; i++)
         {

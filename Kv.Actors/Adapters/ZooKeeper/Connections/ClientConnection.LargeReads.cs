@@ -117,7 +117,7 @@ internal sealed partial class ClientConnection
         {
             var body = request.Body;
             var reads = NodeRead.ReadAll(request.Type, ref body);
-            var reader = new ReadRequests(new TreeView(_services.Store.LocalState), Identities, _output);
+            var reader = new ReadRequests(new TreeView(_services.Store.LocalState), Identities, Access, _output);
             var estimate = reader.EstimateBytes(reads);
             if (request.Type == OpCode.MultiRead && estimate > ReadRequests.MaxMultiReadBytes)
             {

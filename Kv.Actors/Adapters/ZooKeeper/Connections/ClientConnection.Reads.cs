@@ -95,7 +95,7 @@ internal sealed partial class ClientConnection
         var watches = new WatchRequests(tree, _services.Dispatcher.Watches, this);
         foreach (var read in reads)
         {
-            if (read.SetsWatch && !watches.TrySet(read, new ReadRequests(tree, Identities, _output).Find(read, out _)))
+            if (read.SetsWatch && !watches.TrySet(read, new ReadRequests(tree, Identities, Access, _output).Find(read, out _)))
             {
                 return ZooError.QuotaExceeded;
             }
@@ -112,7 +112,7 @@ internal sealed partial class ClientConnection
 
     private ZooError WriteBody(OpCode type, JuteReader body, ReadOnlySpan<NodeRead> reads, TreeView tree, IReadOnlyList<byte[]> leaseKeys)
     {
-        var reader = new ReadRequests(tree, Identities, _output);
+        var reader = new ReadRequests(tree, Identities, Access, _output);
         switch (type)
         {
             case OpCode.MultiRead:

@@ -12,7 +12,9 @@ internal sealed partial class ClientConnection
 {
     private const int PasswordBytes = 16;
     private const string TooManySessions = "there are too many leases for another session (kv.limits.max-leases)";
-    private const string NoUser = "neither the client's certificate nor its SASL name is a user (kv.zookeeper.require-user)";
+    private const string NotVerified = "the client has not authenticated (kv.zookeeper.require-authentication)";
+    private const string NoUser = "authentication is enabled, but the client is no user: give it a certificate (--client-cert-auth) "
+        + "or a SASL login (kv.zookeeper.sasl-users) with a name from 'etcdctl user add NAME --no-password'";
 
     private volatile SessionTimer? _timer;
     private volatile bool _isClosingSession;
@@ -21,7 +23,8 @@ internal sealed partial class ClientConnection
     /// <summary>The session; null until the connect request has succeeded.</summary>
     public SessionRecord? Session { get; private set; }
 
-    private bool LacksUser => _services.Settings.RequiresUser && User.Length == 0;
+    /// <summary>Why a client may not use the tree.</summary>
+    private string MissingLogin => _services.Store.LocalState.Auth.IsEnabled ? NoUser : NotVerified;
 
     /// <summary>Renews the session if that is due, and closes a connection that has timed out. Call it several times a second.</summary>
     public void Tick(MonotonicTime now)
@@ -34,15 +37,14 @@ internal sealed partial class ClientConnection
         var timeout = TimeSpan.FromMilliseconds(Session!.TimeoutMilliseconds);
         RenewIfDue(isTraffic: IsBacklogged && !_hasInputEnded);        // its pings are not read while the queue is full
         CheckStall(now, timeout);
-        UpdateUser();
         if (_isWaitingForTurn)
         {
             _wake.Set();
         }
 
-        if (now.Since(Opened) > timeout && !MayUseTree())
+        if (!Access.MayUseTree && now.Since(Opened) > timeout)
         {
-            Drop(LacksUser ? NoUser : "the client has not authenticated (kv.zookeeper.require-authentication)");
+            Drop(MissingLogin);
         }
 
         if (timer.IsOverdue(now))
@@ -140,7 +142,7 @@ internal sealed partial class ClientConnection
         { PublishedState.Current.DataVersion: < DataVersion.HasModules } =>
             $"ZooKeeper's API needs release {DataVersion.FirstReleaseOf(DataVersion.HasModules)} or later on all members",
         { PublishedState.Current.Lineage.Id: 0 } => "the cluster's update is not complete yet",
-        _ when LacksUser && _services.Settings.SaslUsers.Count == 0 => NoUser,     // no login can follow, so it gets no session
+        _ when !Access.MayUseTree && !_services.Settings.HasLogins => MissingLogin,    // no login can follow, so it gets no session
         _ => null,
     };
 
@@ -176,7 +178,8 @@ internal sealed partial class ClientConnection
         return isOwner ? new LeaseId(id) : LeaseId.None;
     }
 
-    private async Task CloseSessionAsync(ClientRequest request)
+    /// <summary>Ends the session and the connection, and answers a request with the given result.</summary>
+    private async Task CloseSessionAsync(ClientRequest request, ZooError result)
     {
         await SendAsync().ConfigureAwait(false);
         _isClosingSession = true;
@@ -190,12 +193,8 @@ internal sealed partial class ClientConnection
         await _services.Log.SessionChangedAsync(this, isOpened: false).ConfigureAwait(false);
         _hasSessionEnded = true;
         TakeNotifications(response.Zxid);
-        await Refuse(request, ZooError.None, response.Zxid).ConfigureAwait(false);
+        await Refuse(request, result, response.Zxid).ConfigureAwait(false);
     }
-
-    /// <summary>Whether the client has authenticated, or need not.</summary>
-    private bool MayUseTree() =>
-        !LacksUser && (_credentials.IsVerified || !(_services.Settings.RequiresAuthentication ?? _services.Store.LocalState.Auth.IsEnabled));
 
     private ValueTask LoginFailedAsync(string user)
     {
@@ -227,6 +226,7 @@ internal sealed partial class ClientConnection
                 await LoginFailedAsync(refusedSuperUser ?? "").ConfigureAwait(false);
             }
 
+            UpdateAccess();
             TakeNotifications(upTo: long.MaxValue);
             _output.WriteReply(request.Xid, 0, _isEnding ? ZooError.AuthFailed : ZooError.None);
             Replied(request);
@@ -239,11 +239,11 @@ internal sealed partial class ClientConnection
             (_isEnding, token) = (true, null);
         }
 
-        UpdateUser();
+        var access = UpdateAccess();
         var error = ZooError.None;
         if (_isEnding)
         {
-            error = MayUseTree() ? ZooError.AuthFailed : ZooError.AuthenticationRequired;
+            error = access.MayUseTree ? ZooError.AuthFailed : ZooError.AuthenticationRequired;
         }
 
         TakeNotifications(upTo: long.MaxValue);

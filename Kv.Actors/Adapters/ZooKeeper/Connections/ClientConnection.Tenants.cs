@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
+using Kv.Actors.Adapters.ZooKeeper.Authentication;
 using Kv.Actors.Admission;
-using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Tenants.Admission;
 using Kv.Actors.ZooKeeperTree;
@@ -25,12 +25,17 @@ internal sealed partial class ClientConnection
     };
 
     private volatile bool _isWaitingForTurn;
-    private volatile string _user = "";
-    private volatile AuthState? _userFoundIn;
+    private volatile TreeAccess? _access;
     private int _lastReplyBytes;
 
-    /// <summary>The client's SASL name, or else the common name of its certificate, if that is one of etcd's users; otherwise empty.</summary>
-    public string User => _user;
+    /// <summary>The user at the latest check of <see cref="Access"/>; empty if there is none.</summary>
+    public string User => _access?.User ?? "";
+
+    /// <inheritdoc/>
+    public bool MayRead(string path) => Access.Allows(path);
+
+    /// <summary>What the client may do in this member's newest state, which no reply or notification is ahead of.</summary>
+    private TreeAccess Access => _access is { } known && known.IsOf(_services.Store.LocalState) ? known : UpdateAccess();
 
     private Requester Requester => new(RequesterKind.AdapterClient, User, this, _connections);
 
@@ -64,18 +69,15 @@ internal sealed partial class ClientConnection
     private Demand DemandOf(List<ClientRequest> writes) =>
         new(FirstKeyOf(writes[0]), Puts: OperationsOf(writes), Bytes: writes.Sum(static write => write.Frame.Length));
 
-    /// <summary>Looks the user up again, because the client may have logged in, or the user may have been added or deleted.</summary>
-    private void UpdateUser()
+    /// <summary>Looks the user up again, because the client has logged in, or the users or tenants have changed.</summary>
+    private TreeAccess UpdateAccess()
     {
         lock (_credentials)                                    // a tick must not overwrite the result of a login
         {
             var root = _services.Store.LocalState;
-            var auth = root.Auth;
-            var users = auth.Users;
-            var name = _credentials.SaslName is { } sasl && users.ContainsKey(sasl) ? sasl : _socket.CertificateName;
-            _user = name is not null && users.ContainsKey(name) ? name : "";
-            _userFoundIn = auth;
-            _socket.Account?.CountFor(root.TenantOf(_user)?.Id ?? 0);
+            var access = new TreeAccess(root, _credentials, _socket.CertificateName, _services.Settings.RequiresAuthentication);
+            _socket.Account?.CountFor(root.TenantOf(access.User)?.Id ?? 0);
+            return _access = access;
         }
     }
 
@@ -120,9 +122,11 @@ internal sealed partial class ClientConnection
         return turn;
     }
 
+    /// <summary>Returns null in a cluster without turns.</summary>
     private async ValueTask<Turn?> EnterBatchAsync(List<ClientRequest> batch)
     {
-        var turn = await WaitAtGateAsync(_services.Store.Gate.EnterBatchAsync(Requester, DemandOf(batch))).ConfigureAwait(false);
+        var hasTurns = RequestGate.HasTurns(_services.Store.LocalState);
+        var turn = hasTurns ? await WaitAtGateAsync(_services.Store.Gate.EnterBatchAsync(Requester, DemandOf(batch))).ConfigureAwait(false) : null;
         DropIfNotAdmitted(turn?.Error);
         return turn;
     }
@@ -137,9 +141,9 @@ internal sealed partial class ClientConnection
         {
             Drop(RequestGate.HasTurns(_services.Store.LocalState) ? TenantQueueFull : "too many large reads are waiting");
         }
-        else if (LacksUser)
+        else if (!Access.MayUseTree)
         {
-            Drop(NoUser);                                      // deleted during the wait
+            Drop(MissingLogin);                                // its user was deleted during the wait
         }
     }
 
@@ -184,7 +188,7 @@ internal sealed partial class ClientConnection
     private WriteResult? Admit(ClientRequest request, Turn? turn)
     {
         var root = _services.Store.LocalState;
-        var demand = TreeDemand.Of(root, request, User);
+        var demand = TreeDemand.Of(root, request, Access);
         if (demand is null || demand.IsProhibited)
         {
             return demand?.Refusal;

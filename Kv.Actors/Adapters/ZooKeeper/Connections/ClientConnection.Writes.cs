@@ -1,4 +1,3 @@
-using Kv.Actors.Admission;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.ZooKeeperTree;
@@ -31,8 +30,7 @@ internal sealed partial class ClientConnection
         }
 
         _room.Set();
-        var hasTurns = RequestGate.HasTurns(_services.Store.LocalState);
-        using var turn = hasTurns ? await EnterBatchAsync(batch).ConfigureAwait(false) : null;
+        using var turn = await EnterBatchAsync(batch).ConfigureAwait(false);
         var refusals = IsClosed ? [] : Admit(batch, turn);
         for (var start = 0; start < batch.Count && !IsClosed;)
         {

@@ -128,7 +128,7 @@ internal sealed partial class ClientConnection : IWatcher
     /// <summary>Serves the connection until it ends. The transport then sends what it has taken, and closes.</summary>
     public async Task RunAsync()
     {
-        UpdateUser();
+        UpdateAccess();
         using var tracked = _services.Store.Tenants.Clients.Track(Usage);
         _services.Dispatcher.Add(this);
         try
@@ -203,15 +203,11 @@ internal sealed partial class ClientConnection : IWatcher
 
     private ValueTask HandleAsync(ClientRequest request)
     {
-        if (_userFoundIn != _services.Store.LocalState.Auth)
+        if (request.Type is not (OpCode.Auth or OpCode.Sasl or OpCode.CloseSession) && !Access.MayUseTree)
         {
-            UpdateUser();
-        }
-
-        if (request.Type is not (OpCode.Auth or OpCode.Sasl or OpCode.CloseSession) && !MayUseTree())
-        {
-            _services.Log.Closed(this, LacksUser ? NoUser : "authentication is required (kv.zookeeper.require-authentication)");
-            return Refuse(request, ZooError.AuthenticationRequired);
+            // As in ZooKeeper, the session ends too. Otherwise the client would keep its locks by reconnecting.
+            _services.Log.Closed(this, MissingLogin);
+            return new ValueTask(CloseSessionAsync(request, ZooError.AuthenticationRequired));
         }
 
         switch (request.Type)
@@ -223,7 +219,7 @@ internal sealed partial class ClientConnection : IWatcher
             case OpCode.GetEphemerals:
                 return new ValueTask(ListEphemeralsAsync(request));
             case OpCode.CloseSession:
-                return new ValueTask(CloseSessionAsync(request));
+                return new ValueTask(CloseSessionAsync(request, ZooError.None));
             case OpCode.Auth or OpCode.Sasl:
                 return AuthenticateAsync(request);
             case var type when type == OpCode.Error || !Enum.IsDefined(type):

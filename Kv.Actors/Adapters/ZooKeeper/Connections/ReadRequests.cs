@@ -1,3 +1,5 @@
+using System.Text;
+using Kv.Actors.Adapters.ZooKeeper.Authentication;
 using Kv.Actors.ZooKeeperTree;
 using Kv.Actors.ZooKeeperTree.Wire;
 
@@ -37,7 +39,7 @@ internal readonly record struct NodeRead(OpCode Type, string Path, bool SetsWatc
 }
 
 /// <summary>Writes the reply bodies of reads from one state of the tree.</summary>
-internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, JuteWriter Output)
+internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, TreeAccess Access, JuteWriter Output)
 {
     /// <summary>Limit of a reply's size, which only a list of millions of children or ephemeral nodes reaches.</summary>
     public const int MaxReplyBytes = 64 << 20;
@@ -56,7 +58,7 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
         var bytes = 0L;
         foreach (var read in reads)
         {
-            if (bytes <= MaxMultiReadBytes && Tree.Find(read.Path) is { } node)
+            if (bytes <= MaxMultiReadBytes && Access.Allows(read.Path) && Tree.Find(read.Path) is { } node)
             {
                 bytes += node.Acl.Encoded.Length + read.Type switch
                 {
@@ -95,6 +97,12 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
     /// <summary>Finds the node of a read, and checks the caller's permission.</summary>
     public ZooError Find(in NodeRead read, out TreeNode? node)
     {
+        if (!Access.Allows(read.Path))
+        {
+            node = null;
+            return ZooError.NoAuth;
+        }
+
         node = Tree.Find(read.Path);
         if (node is null)
         {
@@ -126,7 +134,7 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
                 WriteAcl(node!.Acl);
                 break;
             case OpCode.GetAllChildrenNumber:
-                Output.WriteInt((int)Tree.CountDescendants(read.Path));
+                Output.WriteInt((int)CountDescendants(read.Path));
                 break;
         }
 
@@ -164,7 +172,7 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
     public ZooError WriteEphemerals(long session, IReadOnlyList<byte[]> keys, string? prefix)
     {
         var start = prefix?.Trim() is null or "" or NodePath.Root ? "" : prefix;
-        var paths = Tree.Ephemerals(session, keys).Where(path => path.StartsWith(start, StringComparison.Ordinal));
+        var paths = Tree.Ephemerals(session, keys).Where(path => path.StartsWith(start, StringComparison.Ordinal)).Where(Access.Allows);
         WriteList(paths, static (output, path) => output.WriteString(path));
         return Output.Length > MaxReplyBytes ? ZooError.Marshalling : ZooError.None;
     }
@@ -175,7 +183,28 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
         output.WriteString(identity.User);
     });
 
-    private void WriteChildren(string path) => WriteList(Tree.ChildNames(path), static (output, name) => output.WriteBuffer(name.Span));
+    /// <summary>Leaves out closed subtrees, whose names are often those of their tenants.</summary>
+    private void WriteChildren(string path)
+    {
+        var names = Tree.ChildNames(path);
+        if (Access.ClosedBelow(path) is { Count: > 0 } closed)
+        {
+            names = names.Where(name => !closed.Contains($"{path.TrimEnd('/')}/{Encoding.UTF8.GetString(name.Span)}"));
+        }
+
+        WriteList(names, static (output, name) => output.WriteBuffer(name.Span));
+    }
+
+    private long CountDescendants(string path)
+    {
+        var count = Tree.CountDescendants(path);
+        foreach (var closed in Access.ClosedBelow(path))
+        {
+            count -= Tree.Find(closed) is null ? 0 : 1 + Tree.CountDescendants(closed);
+        }
+
+        return count;
+    }
 
     /// <summary>Hides the hashes of passwords from a caller who may not change the list.</summary>
     private void WriteAcl(Acl acl) => AclEntry.WriteList(Output, acl.Allows(Caller, Permissions.Admin)

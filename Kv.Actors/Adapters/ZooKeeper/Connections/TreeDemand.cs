@@ -1,4 +1,5 @@
 using System.Text;
+using Kv.Actors.Adapters.ZooKeeper.Authentication;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
 using Kv.Actors.Tenants.Records;
@@ -29,7 +30,7 @@ internal sealed record TreeDemand(List<Growth> Growth, WriteResult Refusal)
     public bool IsProhibited => Refusal.Error != ZooError.QuotaExceeded;
 
     /// <summary>Returns null for a request that need not be parsed, because no rule can apply to it.</summary>
-    public static TreeDemand? Of(StoreRoot root, ClientRequest request, string user)
+    public static TreeDemand? Of(StoreRoot root, ClientRequest request, TreeAccess access)
     {
         if (root.Tenants.IsEmpty && request.Frame.AsSpan().IndexOf(_quotaFolder) < 0)
         {
@@ -37,12 +38,17 @@ internal sealed record TreeDemand(List<Growth> Growth, WriteResult Refusal)
         }
 
         var operations = request.ReadOperations();
-        var sender = root.Tenants.OfUser(user);
+        var sender = root.Tenants.OfUser(access.User);
         List<Growth> growth = [];
         var firstGrowing = -1;
         foreach (var (index, operation) in operations.Index())
         {
             var path = operation.IsSequential ? operation.Path + "0" : operation.Path;
+            if (!access.Allows(path))
+            {
+                return new TreeDemand([], Refused(ZooError.NoAuth, index));
+            }
+
             if (operation.Type == OpCode.Check || TreeKeys.Node(path) is not { } key)
             {
                 continue;

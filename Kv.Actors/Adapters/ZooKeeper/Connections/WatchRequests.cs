@@ -33,6 +33,11 @@ internal readonly record struct WatchRequests(TreeView Tree, WatchTable Watches,
             return ZooError.Marshalling;
         }
 
+        if (!Watcher.MayRead(path))
+        {
+            return ZooError.NoAuth;
+        }
+
         var kind = mode == 0 ? WatchKinds.Persistent : WatchKinds.Recursive;
         var fits = Watches.TryAdd(Watcher, path, kind);
         return fits ? ZooError.None : ZooError.QuotaExceeded;
@@ -99,7 +104,7 @@ internal readonly record struct WatchRequests(TreeView Tree, WatchTable Watches,
     {
         foreach (var path in paths)
         {
-            if (findMissedEvent(Tree.Find(path)) is { } missed)
+            if (Watcher.MayRead(path) && findMissedEvent(Tree.Find(path)) is { } missed)
             {
                 Watcher.Notify(Notification.Of(missed, path, zxid: -1));
                 continue;

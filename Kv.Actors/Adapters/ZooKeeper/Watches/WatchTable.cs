@@ -123,7 +123,7 @@ internal sealed class WatchTable(long maxBytes)
         var (notification, acl) = (Notification.Of(change.Type, change.Path, change.Zxid), change.Acl.Encoded.IsEmpty ? null : change.Acl.Entries());
         foreach (var watcher in _matched)
         {
-            if (acl is null || Acl.Allows(acl, watcher.Identities, Permissions.Read))
+            if (watcher.MayRead(change.Path) && (acl is null || Acl.Allows(acl, watcher.Identities, Permissions.Read)))
             {
                 watcher.Notify(notification);
             }

@@ -3,6 +3,7 @@ using System.Text;
 using Kv.Actors.Adapters.ZooKeeper;
 using Kv.Actors.Node;
 using Kv.Actors.Settings;
+using Kv.Actors.State;
 using Kv.Gateway.Config;
 
 namespace Kv.Gateway.ZooKeeper.Words;
@@ -30,8 +31,12 @@ internal sealed class FourLetterWords
     }
 
     /// <summary>Sends the reply to a word; false if the text is not one of ZooKeeper's words.</summary>
-    public async Task<bool> TryAnswerAsync(string word, PipeWriter output, CancellationToken cancel)
+    /// <param name="certificateName">The user in the client's certificate, which is the only credential that a word can have.</param>
+    public async Task<bool> TryAnswerAsync(string word, string? certificateName, PipeWriter output, CancellationToken cancel)
     {
+        var root = _adapter.Services.Store.LocalState;
+        var user = Principal.Of(root, certificateName ?? "").Value;
+        var isAdmin = !root.Auth.IsEnabled || user is { IsAdmin: true };
         if (!_adapter.Services.Settings.Words.Contains(word))
         {
             if (RefusalOf(word) is not { } refusal)
@@ -41,17 +46,29 @@ internal sealed class FourLetterWords
 
             await SendAsync([refusal], output, cancel).ConfigureAwait(false);
         }
+        else if (!isAdmin && MissingUser(word, isUser: user is not null) is { } missing)
+        {
+            await SendAsync([$"{word} is not executed because it needs the client certificate of {missing}.\n"], output, cancel).ConfigureAwait(false);
+        }
         else if (word is "dump" or "wchc" or "wchp")
         {
             await ListPathsAsync(word, output, cancel).ConfigureAwait(false);
         }
         else
         {
-            await AnswerAsync(word, output, cancel).ConfigureAwait(false);
+            await AnswerAsync(word, isAdmin, output, cancel).ConfigureAwait(false);
         }
 
         return true;
     }
+
+    /// <summary>Returns whom a word needs, or null if this caller without the role root may send it. Health and counters are open.</summary>
+    private static string? MissingUser(string word, bool isUser) => word switch
+    {
+        "ruok" or "isro" or "srvr" or "stat" or "mntr" or "wchs" => null,
+        "conf" or "dirs" or "envi" => isUser ? null : "a user",
+        _ => "a user with the role root",
+    };
 
     private static string? RefusalOf(string word) => word switch
     {
@@ -90,7 +107,7 @@ internal sealed class FourLetterWords
         await _pathList.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
-            await AnswerAsync(word, output, cancel).ConfigureAwait(false);
+            await AnswerAsync(word, isAdmin: true, output, cancel).ConfigureAwait(false);
         }
         finally
         {
@@ -98,7 +115,7 @@ internal sealed class FourLetterWords
         }
     }
 
-    private async Task AnswerAsync(string word, PipeWriter output, CancellationToken cancel)
+    private async Task AnswerAsync(string word, bool isAdmin, PipeWriter output, CancellationToken cancel)
     {
         await Task.Yield();                                    // the caller may be on a thread that serves other sockets
         var services = _adapter.Services;
@@ -110,7 +127,8 @@ internal sealed class FourLetterWords
             "isro" => [_role.IsServing ? "rw" : "null"],
             _ when !_role.IsServing => [NotServing],
             "srvr" => _statistics.Lines().Prepend(version),
-            "stat" => ConnectionsReport.Lines(services, withSessions: false).Prepend($"{version}Clients:\n").Concat(_statistics.Lines()),
+            "stat" when isAdmin => ConnectionsReport.Lines(services, withSessions: false).Prepend($"{version}Clients:\n").Concat(_statistics.Lines()),
+            "stat" => _statistics.Lines().Prepend($"{version}Clients:\n\n"),
             "srst" => [_statistics.Reset()],
             "cons" => ConnectionsReport.Lines(services, withSessions: true),
             "crst" => [ConnectionsReport.Reset(services)],

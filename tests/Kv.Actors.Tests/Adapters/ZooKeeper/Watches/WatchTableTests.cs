@@ -103,6 +103,8 @@ public sealed class WatchTableTests
 
         public Identities Identities => Identities.None;
 
+        public bool MayRead(string path) => true;
+
         public void Notify(Notification notification) => Zxids.Add(notification.Zxid);
     }
 }
