@@ -25,7 +25,10 @@ public sealed class KvClientOptions
     internal const string Section = "Kv:Client";
 
     /// <summary>Addresses of the members, such as <c>http://10.0.0.1:2379</c>. Empty means <c>http://localhost:2379</c>.</summary>
-    /// <remarks>The client uses one address as long as it answers, then the next one.</remarks>
+    /// <remarks>
+    /// The client uses one address as long as it answers, then the next one. Unless <see cref="User"/> is set, it logs in as the user in an address
+    /// such as <c>http://USER:PASSWORD@10.0.0.1:2379</c>, where both are percent-encoded.
+    /// </remarks>
     public IList<string> Endpoints { get; set; } = [];
 
     /// <summary>Name of the user, if the server has authentication on.</summary>

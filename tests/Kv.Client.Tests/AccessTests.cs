@@ -63,6 +63,29 @@ public sealed class AccessTests
         await AdministerAsync(server);
     }
 
+    /// <summary>A published Aspire application passes such a connection string.</summary>
+    [Fact]
+    public async Task The_user_in_an_endpoint_logs_in_unless_the_options_name_one()
+    {
+        const string Password = "p@ss, w:rd/%";
+        await using var server = await Server.StartAsync(ServerKind.KvActors, "--bcrypt-cost=4");
+        await using (var anybody = new KvClient(server.Url))
+        {
+            await anybody.Auth.AddUserAsync("root", Password);
+            await anybody.Auth.GrantRoleAsync("root", "root");
+            await anybody.Auth.AddUserAsync("alice", "secret");
+            await anybody.Auth.EnableAsync();
+        }
+
+        var endpoint = server.Url.Replace("://", $"://root:{Uri.EscapeDataString(Password)}@", StringComparison.Ordinal);
+        await using var root = new KvClient(endpoint);
+        await using var alice = new KvClient(new KvClientOptions { Endpoints = [endpoint], User = "alice", Password = "secret" });
+
+        await root.PutAsync("greeting", "hello");
+        var denied = await Assert.ThrowsAsync<KvAccessDeniedException>(() => alice.GetAsync("greeting"));
+        Assert.Contains("\"alice\"", denied.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>Revokes the granted permissions, as root.</summary>
     private static async Task AdministerAsync(KvServer server)
     {

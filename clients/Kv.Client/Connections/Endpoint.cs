@@ -29,7 +29,7 @@ internal sealed class Endpoint : IDisposable
         _http = new HttpMessageInvoker(CreateHandler(_tls));
     }
 
-    /// <summary>The address as it was given.</summary>
+    /// <summary>The address as it was given, without a user and password.</summary>
     public Uri Address { get; }
 
     /// <summary>Whether it has ever answered, which proves that the address has the right scheme.</summary>
@@ -50,17 +50,27 @@ internal sealed class Endpoint : IDisposable
     public static Endpoint[] All(KvClientOptions options)
     {
         var given = options.Endpoints.Count > 0 ? options.Endpoints : ["localhost:2379"];
-        Endpoint[] endpoints = [.. given.SelectMany(static entry => entry.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
-            .Select(text => One(text, options))];
+        Endpoint[] endpoints = [.. given.SelectMany(Split).Select(text => One(text, options))];
         return endpoints.Length > 0
             ? endpoints
             : throw new ArgumentException(
                 $"{nameof(KvClientOptions)}.{nameof(KvClientOptions.Endpoints)} contains only empty strings. Write http://HOST:PORT.", nameof(options));
     }
 
-    /// <summary>Parses <c>http://host:port</c>, <c>host:port</c>, or <c>host</c> with etcd's default port.</summary>
+    /// <summary>Splits a comma-separated list of endpoints.</summary>
+    /// <exception cref="ArgumentException">A comma may be part of a password.</exception>
+    public static string[] Split(string list)
+    {
+        var parts = list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        return list.Contains('@', StringComparison.Ordinal) && !parts[0].Contains('@', StringComparison.Ordinal)
+            ? throw new ArgumentException("Write a comma in a password as %2C, and put the user into the first endpoint of a list.", nameof(list))
+            : parts;
+    }
+
+    /// <summary>Parses <c>http://host:port</c>, <c>host:port</c>, or <c>host</c> with etcd's default port. It drops a user and password.</summary>
     public static Uri Parse(string text, bool usesTls)
     {
+        text = Login.RemoveFrom(text);
         var full = text;
         if (!text.Contains("://", StringComparison.Ordinal))
         {

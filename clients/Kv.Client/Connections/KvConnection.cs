@@ -19,6 +19,7 @@ internal sealed class KvConnection : IDisposable
     private readonly Endpoint[] _endpoints;
     private readonly EndpointChoice _choice;
     private readonly Reachability _reachability;
+    private readonly Login? _login;
     private readonly TokenSource? _tokens;
     private readonly MemberMonitor? _monitor;
     private readonly CancellationTokenSource _closed;
@@ -35,7 +36,8 @@ internal sealed class KvConnection : IDisposable
         _endpoints = Endpoint.All(options);
         _choice = new EndpointChoice(_endpoints.Length, Random.Shared.Next(_endpoints.Length));
         _reachability = new Reachability([.. _endpoints.Select(static endpoint => endpoint.Address)], clock, log);
-        _tokens = options.User is null ? null : new TokenSource(AuthenticateAsync);
+        _login = Login.Of(options);
+        _tokens = _login is null ? null : new TokenSource(AuthenticateAsync);
         _monitor = new MemberMonitor(_endpoints.Length, new MemberProbes(_endpoints, _tokens), _choice, _reachability, TimeProvider.System, Closed);
         options.Tell(log, _endpoints[0].Address);
     }
@@ -46,6 +48,7 @@ internal sealed class KvConnection : IDisposable
     private KvConnection(KvConnection all, Endpoint member)
     {
         (_options, Log, Clock, _closed, _timeout, _tokens) = (all._options, NullLogger.Instance, all.Clock, all._closed, all._timeout, all._tokens);
+        _login = all._login;
         (_endpoints, _choice, _reachability) = ([member], new EndpointChoice(1, 0), new Reachability([member.Address], Clock, Log));
     }
 
@@ -115,7 +118,7 @@ internal sealed class KvConnection : IDisposable
 
     /// <summary>Creates the exception for a refused call.</summary>
     public KvException Refuse(string text, RpcException? cause, IMessage? request) =>
-        Refusals.Create(text, cause, new RefusedCall(request, Latest._options.User, _options.MarkerPrefix));
+        Refusals.Create(text, cause, new RefusedCall(request, Latest._login?.User, _options.MarkerPrefix));
 
     /// <summary>Makes a call and returns its answer.</summary>
     /// <exception cref="KvException">It was refused, or no member answered in time.</exception>
@@ -414,7 +417,7 @@ internal sealed class KvConnection : IDisposable
     {
         try
         {
-            var request = new AuthenticateRequest { Name = StrictUtf8.Check(_options.User!), Password = StrictUtf8.Check(_options.Password ?? "") };
+            var request = new AuthenticateRequest { Name = StrictUtf8.Check(_login!.User), Password = StrictUtf8.Check(_login.Password) };
             return (await CallAsync(Rpcs.Authenticate, request, cancellationToken).ConfigureAwait(false)).Token;
         }
         catch (KvException failure) when (failure.ServerMessage.Contains("authentication is not enabled", StringComparison.Ordinal))

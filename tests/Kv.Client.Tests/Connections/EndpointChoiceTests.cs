@@ -60,6 +60,29 @@ public sealed class EndpointChoiceTests
         Assert.Equal(["http://last:1"], options.Endpoints);
     }
 
+    [Theory]
+    [InlineData("http://root:secret@kv:2379")]
+    [InlineData("root:secret@kv")]
+    [InlineData("http://root:1/s@cret@kv:2379")]
+    public void An_address_does_not_keep_the_password_of_its_endpoint(string endpoint)
+    {
+        using var kv = new KvClient(endpoint);
+
+        Assert.Equal(["http://kv:2379"], kv.Maintenance.Endpoints);
+    }
+
+    [Theory]
+    [InlineData("ftp://root:secret@kv", "'ftp://kv' is not a valid endpoint")]
+    [InlineData("http://root:secret,more@kv:2379", "Write a comma in a password as %2C")]
+    [InlineData("http://root:secret@a:2379,http://root:other@b:2379", "different users or passwords")]
+    public void The_refusal_of_an_endpoint_does_not_show_its_password(string endpoint, string reason)
+    {
+        var refused = Assert.Throws<ArgumentException>(() => new KvClient(endpoint));
+
+        Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", refused.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Settings_without_effect_are_reported()
     {
