@@ -13,7 +13,10 @@ public static class KvActorsBuilderExtensions
     /// Adds a server. Projects that refer to it get its URL as a connection string, which <c>AddKvClient</c> of Kv.Client finds if
     /// the resource is named <c>kv</c>.
     /// </summary>
-    /// <remarks>A published application gets a container instead of the process: the image <c>kvactors</c> of this version, with a volume.</remarks>
+    /// <remarks>
+    /// A published application gets a container instead of the process: the image <c>kvactors</c> of this version, with a volume and a generated
+    /// root password, which the connection string contains. Publishing to Kubernetes is refused unless the volume is persistent.
+    /// </remarks>
     /// <param name="builder">The application.</param>
     /// <param name="name">Name of the resource.</param>
     /// <param name="port">Port for clients; null for any free port.</param>

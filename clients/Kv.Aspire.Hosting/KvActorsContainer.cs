@@ -27,23 +27,15 @@ internal sealed class KvActorsContainer(KvActorsResource server) : ContainerReso
             .WithAnnotation(volume)
             .WithHttpEndpoint(port, ClientPort, KvActorsResource.ClientEndpoint)
             .WithEndpoint(KvActorsResource.ClientEndpoint, static endpoint => endpoint.Transport = "http2")     // gRPC must pass a platform's proxy
-            .WithEnvironment("ETCD_ADVERTISE_CLIENT_URLS", AdvertisedUrlOf(server));
-        builder.Eventing.Subscribe<BeforeStartEvent>((_, _) =>
+            .WithEnvironment("ETCD_ADVERTISE_CLIENT_URLS", server.AdvertisedUrl);
+        var serverBuilder = builder.CreateResourceBuilder(server);
+        GeneratedPassword.AddTo(serverBuilder);
+        builder.Eventing.Subscribe<BeforeStartEvent>((start, cancellationToken) =>
         {
-            container.RemoveIfReplaced(volume);
-            return Task.CompletedTask;
+            KubernetesStorage.Check(container, container.KeepOneVolume(volume), start.Model);
+            return GeneratedPassword.RemoveIfReplacedAsync(server, builder.ExecutionContext, cancellationToken);
         });
-        return builder.CreateResourceBuilder(server);
-    }
-
-    /// <summary>The server needs a port in this URL, and some platforms leave it out of the endpoint's own.</summary>
-    private static ReferenceExpression AdvertisedUrlOf(KvActorsResource server)
-    {
-        var endpoint = server.GetEndpoint(KvActorsResource.ClientEndpoint);
-        var scheme = endpoint.Property(EndpointProperty.Scheme);
-        var host = endpoint.Property(EndpointProperty.Host);
-        var port = endpoint.Property(EndpointProperty.Port);
-        return ReferenceExpression.Create($"{scheme}://{host}:{port}");
+        return serverBuilder;
     }
 
     /// <summary>Returns the version of this package, without the commit that the build appends.</summary>
@@ -53,11 +45,16 @@ internal sealed class KvActorsContainer(KvActorsResource server) : ContainerReso
         return attribute.InformationalVersion.Split('+')[0];
     }
 
-    private void RemoveIfReplaced(ContainerMountAnnotation volume)
+    /// <summary>Returns the volume with the data. The default one is removed if the application has mounted its own.</summary>
+    private ContainerMountAnnotation KeepOneVolume(ContainerMountAnnotation byDefault)
     {
-        if (Annotations.OfType<ContainerMountAnnotation>().Count(static mount => mount.Target.TrimEnd('/') == DataFolder) > 1)
+        var own = Annotations.OfType<ContainerMountAnnotation>().LastOrDefault(mount => mount != byDefault && mount.Target.TrimEnd('/') == DataFolder);
+        if (own is null)
         {
-            Annotations.Remove(volume);
+            return byDefault;
         }
+
+        Annotations.Remove(byDefault);
+        return own;
     }
 }
