@@ -1,7 +1,8 @@
 # TLS for clients and members, from the secret kvactors-tls with the keys tls.crt, tls.key and ca.crt, as cert-manager writes them.
 # Apply it BEFORE kvactors.yaml: members keep the URLs with which their cluster began.
 #
-# One certificate serves all members. It needs the common name kvactors and these names, with your namespace for NAMESPACE:
+# In a namespace other than default, put its name into ETCD_PEER_CERT_ALLOWED_HOSTNAME below.
+# One certificate serves all members. It needs these names, with your namespace for NAMESPACE:
 #   *.kvactors.NAMESPACE.svc, kvactors-client, kvactors-client.NAMESPACE, kvactors-client.NAMESPACE.svc, localhost
 # Generated from the Helm chart by build/helm/manifests.
 ---
@@ -21,7 +22,7 @@ data:
   ETCD_PEER_KEY_FILE: /tls/tls.key
   ETCD_PEER_TRUSTED_CA_FILE: /tls/ca.crt
   ETCD_PEER_CLIENT_CERT_AUTH: "true"
-  ETCD_PEER_CERT_ALLOWED_CN: "kvactors"  # stops users from connecting as members
+  ETCD_PEER_CERT_ALLOWED_HOSTNAME: "kvactors-0.kvactors.default.svc"  # keeps out users, and the members of other namespaces
   ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION: "true"  # a pod's address is in no certificate
   # For etcdctl inside a pod: kubectl exec kvactors-0 -- etcdctl endpoint status
   ETCDCTL_ENDPOINTS: https://localhost:2379

@@ -1,6 +1,28 @@
-# Three members of KvActors:  kubectl apply -f kvactors.yaml
+# Three members of KvActors, with a password for the user root:
+#   kubectl create secret generic kvactors-root --from-literal=password="$(openssl rand -hex 16)"
+#   kubectl apply -f kvactors.yaml
+# For a store without a password, delete the lines that are marked "root password".
 # Set your image in the line "image:". With TLS, apply kvactors-tls.yaml first. docs/operating/kubernetes.md describes both.
 # Generated from the Helm chart by build/helm/manifests.
+---
+# Only members reach the peer port.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: "kvactors"
+  labels:
+    app.kubernetes.io/name: "kvactors"
+spec:
+  # Policies add up, so this one must not open the client port of a pod without a password.
+  podSelector: { matchLabels: { app.kubernetes.io/name: "kvactors", kvactors/password: "true" } }
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector: { matchLabels: { app.kubernetes.io/name: "kvactors" } }
+    - ports:
+        - { port: 2379, protocol: TCP }
+    - ports:
+        - { port: 2381, protocol: TCP }
 ---
 # A drain evicts one member at a time.
 apiVersion: policy/v1
@@ -78,6 +100,7 @@ spec:
   ports:
     - { name: client, port: 2379 }
 ---
+# The pods wait until the Secret kvactors-root has the password of root, in the key "password".
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -95,6 +118,7 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: "kvactors"
+        kvactors/password: "true"  # root password
       annotations:
         prometheus.io/port: "2381"
         prometheus.io/scrape: "true"
@@ -138,6 +162,7 @@ spec:
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: ETCD_ROOT_PASSWORD_FILE, value: /auth/password }  # root password
           envFrom:  # ETCD_ variables; a later source takes precedence
             - configMapRef: { name: "kvactors" }
             - configMapRef: { name: "kvactors-tls", optional: true }
@@ -170,9 +195,11 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tls, mountPath: /tls, readOnly: true }
+            - { name: auth, mountPath: /auth, readOnly: true }  # root password
       volumes:
         - name: tls
           secret: { secretName: "kvactors-tls", optional: true, defaultMode: 0440 }
+        - { name: auth, secret: { secretName: "kvactors-root", items: [{ key: "password", path: password }], defaultMode: 0440 } }  # root password
   volumeClaimTemplates:
     - metadata:
         name: data

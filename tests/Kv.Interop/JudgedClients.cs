@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
@@ -17,25 +19,26 @@ internal sealed class JudgedClients : IAsyncDisposable
     private static readonly JsonParser _parser = new(JsonParser.Settings.Default.WithIgnoreUnknownFields(true));
 
     private readonly KubeNodes _nodes;
-    private readonly KvState _initial;
+    private readonly string _password;
+    private readonly ConcurrentDictionary<string, string> _tokens = new();       // by the pod's address
     private readonly HistoryRecorder _history = new(TimeProvider.System);
     private readonly HttpClient _http = new() { Timeout = _patience };
     private readonly CancellationTokenSource _over = new();
-    private readonly Task _working;
+    private KvState? _initial;
+    private Task _working = Task.CompletedTask;
 
-    private JudgedClients(KubeNodes nodes, KvState initial)
-    {
-        (_nodes, _initial) = (nodes, initial);
-        _working = Task.WhenAll(Enumerable.Range(1, Workers).Select(worker => Task.Run(() => WorkAsync($"c{worker}", new Random(worker)))));
-    }
+    private JudgedClients(KubeNodes nodes, string password) => (_nodes, _password) = (nodes, password);
 
-    /// <summary>Starts the clients. No other client may write to the store.</summary>
-    public static async Task<JudgedClients> StartAsync(KubeNodes nodes)
+    /// <summary>Starts the clients, which log in as root. No other client may write to the store.</summary>
+    public static async Task<JudgedClients> StartAsync(KubeNodes nodes, string password)
     {
+        var clients = new JudgedClients(nodes, password);
         using var http = new HttpClient();
-        var all = KvWire.From(
-            await AskAsync<RangeResponse>(http, nodes.Ready("default").Values.First(), "range", KvWire.ToMessage(new KvRequest.Range("\0", "\0"))));
-        return new JudgedClients(nodes, KvState.At(all.Revision, all.Kvs));
+        var everything = KvWire.ToMessage(new KvRequest.Range("\0", "\0"));
+        var all = KvWire.From(await clients.AskAsync<RangeResponse>(http, nodes.Ready("default").Values.First(), "range", everything));
+        clients._initial = KvState.At(all.Revision, all.Kvs);
+        clients._working = Task.WhenAll(Enumerable.Range(1, Workers).Select(worker => Task.Run(() => clients.WorkAsync($"c{worker}", new Random(worker)))));
+        return clients;
     }
 
     /// <summary>Stops the clients and checks their history.</summary>
@@ -45,7 +48,7 @@ internal sealed class JudgedClients : IAsyncDisposable
         await _over.CancelAsync();
         await _working;
         var operations = _history.Operations();
-        var result = new RunHistory { Operations = operations, Initial = _initial }.Check();
+        var result = new RunHistory { Operations = operations, Initial = _initial! }.Check();
         Assert.True(result.Ok, result.ToString());
         return operations.Count(static operation => operation.Fate == Fate.Answered);
     }
@@ -115,11 +118,34 @@ internal sealed class JudgedClients : IAsyncDisposable
         return false;
     }
 
-    private static async Task<T> AskAsync<T>(HttpClient http, string address, string call, IMessage request)
+    private async Task<T> AskAsync<T>(HttpClient http, string address, string call, IMessage request)
         where T : IMessage, new()
     {
-        using var content = new StringContent(_formatter.Format(request), Encoding.UTF8, "application/json");
-        using var answer = await http.PostAsync(new Uri($"http://{address}:2379/v3/kv/{call}"), content);
+        if (!_tokens.TryGetValue(address, out var token))
+        {
+            var login = new AuthenticateRequest { Name = "root", Password = _password };
+            token = (await PostAsync<AuthenticateResponse>(http, address, "auth/authenticate", login, token: "")).Token;
+            _tokens[address] = token;
+        }
+
+        try
+        {
+            return await PostAsync<T>(http, address, $"kv/{call}", request, token);
+        }
+        catch (HttpRequestException refused) when (refused.StatusCode == HttpStatusCode.Unauthorized)
+        {
+            _tokens.TryRemove(address, out _);
+            throw;
+        }
+    }
+
+    private static async Task<T> PostAsync<T>(HttpClient http, string address, string path, IMessage request, string token)
+        where T : IMessage, new()
+    {
+        using var message = new HttpRequestMessage(HttpMethod.Post, $"http://{address}:2379/v3/{path}");
+        message.Content = new StringContent(_formatter.Format(request), Encoding.UTF8, "application/json");
+        message.Headers.TryAddWithoutValidation("Authorization", token);
+        using var answer = await http.SendAsync(message);
         answer.EnsureSuccessStatusCode();
         return _parser.Parse<T>(await answer.Content.ReadAsStringAsync());
     }

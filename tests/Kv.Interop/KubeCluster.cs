@@ -7,6 +7,9 @@ namespace Kv.Interop;
 /// <summary>A control plane with four nodes, and commands that the tests of the manifest and of the chart share.</summary>
 internal static partial class KubeCluster
 {
+    /// <summary>A command that prints the password of root.</summary>
+    public const string ReadPassword = "kubectl get secret kvactors-root -o jsonpath={.data.password} | base64 -d";
+
     [GeneratedRegex("kubectl delete pvc data-[^`]+")]
     private static partial Regex VolumeCommand { get; }
 
@@ -39,19 +42,21 @@ internal static partial class KubeCluster
         }
     }
 
+    /// <summary>Returns the beginning of a command that runs etcdctl as root in a member's pod.</summary>
+    public static string AsRoot(int ordinal) => $"kubectl exec kvactors-{ordinal} -- etcdctl --user \"root:$({ReadPassword})\"";
+
     /// <summary>Returns a further command line that waits until the given number of members have started and are voters.</summary>
     public static string Until(int voters) =>
-        $"\nuntil [ \"$(kubectl exec kvactors-0 -- etcdctl member list | grep -c 'started.*false$')/$(kubectl exec kvactors-0 -- "
-        + $"etcdctl member list | wc -l)\" = {voters}/{voters} ]; do sleep 0.2; done";
+        $"\nuntil [ \"$({AsRoot(0)} member list | grep -c 'started.*false$')/$({AsRoot(0)} member list | wc -l)\" = {voters}/{voters} ]; do sleep 0.2; done";
 
     /// <summary>Returns commands that delete the volume of kvactors-1 as the manual says, and wait until its former member is removed.</summary>
     public static string ReplaceVolume()
     {
         var page = File.ReadAllText(Path.Combine(KvServer.Repository(), "docs", "operating", "kubernetes.md"));
         return $"""
-            former=$(kubectl exec kvactors-0 -- etcdctl member list | grep kvactors-1 | cut -d, -f1)
+            former=$({AsRoot(0)} member list | grep kvactors-1 | cut -d, -f1)
             {VolumeCommand.Match(page).Value}
-            until members=$(kubectl exec kvactors-0 -- etcdctl member list) && [[ $members != *"$former,"* ]]; do sleep 0.2; done
+            until members=$({AsRoot(0)} member list) && [[ $members != *"$former,"* ]]; do sleep 0.2; done
             """;
     }
 }

@@ -19,6 +19,8 @@ namespace Kv.Interop;
 public sealed class KubernetesManifestTests(ITestOutputHelper output) : IDisposable
 {
     private const int Writers = 20, WritesEachSecond = 50;
+    private const string CreateSecret = "kubectl create secret generic kvactors-root --from-literal=password=s3cret";
+    private const string RemovePassword = "sed -i '/# root password/d' kvactors.yaml";
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-manifest-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -30,11 +32,13 @@ public sealed class KubernetesManifestTests(ITestOutputHelper output) : IDisposa
         var plain = Manual.Commands("operating/kubernetes.md", "Without Helm");
         Assert.EndsWith("OK\ngreeting\nhello\n", await run(plain[0]), StringComparison.Ordinal);
         output.WriteLine($"from nothing to a write: {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s");
+        Assert.Contains("user name is empty", await run("! kubectl exec kvactors-1 -- etcdctl get greeting 2>&1"), StringComparison.Ordinal);
         var template = Path.Combine(KvServer.Repository(), "clients", "Kv.Templates", "content", "kvactors-akka", "kubernetes.yaml");
         Assert.Contains("deployment.apps/shop created", await run($"kubectl create --dry-run=server -f '{template}'"), StringComparison.Ordinal);
         await run(plain[1]);
 
         var secure = Manual.Commands("operating/kubernetes.md", "TLS and users");
+        await run(RemovePassword);                             // the load uses the JSON API, which with users refuses a certificate that names one
         await run(secure[0]);
         var limit = new TimeLimit(seconds: 5);                 // about a second on a dedicated machine
         var longestWrites = await limit.SampleAsync(async () =>
@@ -70,10 +74,14 @@ public sealed class KubernetesManifestTests(ITestOutputHelper output) : IDisposa
     [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl")]
     public Task The_member_count_follows_the_replicas_and_survives_a_deleted_volume() => RunAsync(async (nodes, run) =>
     {
-        await run(
-            "sed -i 's/replicas: 3/replicas: 1/' kvactors.yaml && kubectl apply -f kvactors.yaml && kubectl rollout status "
-                + "statefulset/kvactors && kubectl exec kvactors-0 -- etcdctl put greeting hello");
-        await using (var clients = await JudgedClients.StartAsync(nodes))
+        await run($"""
+            {CreateSecret}
+            sed -i 's/replicas: 3/replicas: 1/' kvactors.yaml
+            kubectl apply -f kvactors.yaml
+            kubectl rollout status statefulset/kvactors
+            {AsRoot(0)} put greeting hello
+            """);
+        await using (var clients = await JudgedClients.StartAsync(nodes, await run(ReadPassword)))
         {
             var scale = Manual.Commands("operating/kubernetes.md", "Scale")[0];
             Assert.Contains("--replicas=5", scale, StringComparison.Ordinal);
@@ -95,7 +103,7 @@ public sealed class KubernetesManifestTests(ITestOutputHelper output) : IDisposa
             output.WriteLine($"{await clients.JudgeAsync()} requests answered");
         }
 
-        Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
+        Assert.Equal("greeting\nhello\n", await run($"{AsRoot(1)} get greeting"));
         Assert.True(nodes.Restarts == 0, string.Join('\n', nodes.RestartReports));
 
         async Task TimedAsync(string what, string commands)
@@ -117,11 +125,13 @@ public sealed class KubernetesManifestTests(ITestOutputHelper output) : IDisposa
             """);
         var members = await run("kubectl exec kvactors-0 -- etcdctl member list");
 
+        await run(RemovePassword);
         var applied = await run("""sed 's/"kvactors:[^"]*"/"kvactors:next"/' kvactors.yaml | kubectl apply -f -""");
         await run("kubectl rollout status statefulset/kvactors");
 
         Assert.Contains("statefulset.apps/kvactors configured", applied, StringComparison.Ordinal);
-        Assert.DoesNotContain("created", applied, StringComparison.Ordinal);
+        var created = applied.Split('\n').Where(static line => line.EndsWith("created", StringComparison.Ordinal));
+        Assert.Equal(["networkpolicy.networking.k8s.io/kvactors created"], created);
         Assert.Equal(members, await run("kubectl exec kvactors-0 -- etcdctl member list"));
         Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-2 -- etcdctl get greeting"));
         Assert.True(nodes.Restarts == 0, string.Join('\n', nodes.RestartReports));

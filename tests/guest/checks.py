@@ -43,7 +43,7 @@ def manifest_pod(number: int, members: int) -> dict[str, Any]:
     os.makedirs(data, exist_ok=True)
     os.chown(data, 0, spec['securityContext']['fsGroup'])
     os.chmod(data, 0o2770)
-    spec['volumes'] = [{'name': 'data', 'hostPath': {'path': data}}, {'name': 'tls', 'emptyDir': {}}]
+    spec['volumes'] = [{'name': 'data', 'hostPath': {'path': data}}, {'name': 'tls', 'emptyDir': {}}, {'name': 'auth', 'emptyDir': {}}]
 
     variables = {'POD_NAME': name, 'POD_NAMESPACE': 'default', **settings['data']}
     container['env'] = [{'name': key, 'value': value} for key, value in variables.items()]

@@ -53,10 +53,11 @@ tls:
   issuerRef: {}              # cert-manager's issuer, such as { name: my-ca, kind: ClusterIssuer }
   clientAuth: true           # clients need a certificate, whose common name is their user; without it, users need passwords
 
-# A Secret with the password of the user root. It enables authentication.
-# To change the password, run etcdctl user passwd root, and then update the Secret.
+# The password of the user root, which enables authentication. It is generated once, into the Secret FULLNAME-root.
+# With helm template or Argo CD, create that Secret yourself. To change the password, update the Secret and restart the pods.
 auth:
-  existingSecret: ""
+  enabled: null              # false gives the members no password. Unset, a new release gets one, and a release without one stays open
+  existingSecret: ""         # instead of the generated one
   existingSecretKey: password
 
 # The continuous backup.
@@ -76,9 +77,9 @@ metrics:
   prometheusRule: false      # the alerts cover all clusters, so enable them in one release
   labels: {}
 
-# Admits only members to the peer port, and only these clients to the client ports. The metrics port stays open.
+# Admits only members to the peer port. The metrics port stays open.
 networkPolicy:
-  enabled: false
+  enabled: null              # unset, it applies to members with a password, and admits all clients; true admits only these; false is no policy
   clients:
     - podSelector: {}        # every pod of the namespace
 

@@ -42,6 +42,8 @@ public sealed class ChartRenderingTests : IDisposable
     [InlineData("tls: null", "missing property 'tls'")]
     [InlineData("replicas: 5", "replicas")]
     [InlineData("auth: { rootPassword: secret }", "rootPassword")]
+    [InlineData("auth: { enabled: false, existingSecret: mine }", "auth.enabled is false")]
+    [InlineData("flags: { take-over-from: 'http://old:2379' }", "no password can be generated")]
     public async Task A_dangerous_or_unknown_value_is_refused_with_its_reason(string values, string reason)
     {
         var rendered = await RenderAsync(values);
@@ -56,6 +58,12 @@ public sealed class ChartRenderingTests : IDisposable
     [InlineData("tls: { enabled: true, issuerRef: { name: mine } }", "\"*.orders-kvactors.shop.svc\"")]
     [InlineData("{ flags: null, podAnnotations: null, podLabels: null, hocon: null, tls: { issuerRef: null } }", "kind: StatefulSet")]
     [InlineData("flags: { force-new-cluster: null, unsafe-no-fsync: '', pre-vote: false }", "\"--pre-vote=false\"")]
+    [InlineData("tls: { enabled: true, issuerRef: { name: mine } }", "_ALLOWED_HOSTNAME: \"orders-kvactors-0.orders-kvactors.shop.svc\"")]
+    [InlineData("{}", "{ name: ETCD_ROOT_PASSWORD_FILE, value: /auth/password }")]
+    [InlineData("{}", "secretKeyRef: { name: \"orders-kvactors-root\", key: \"password\" }")]
+    [InlineData("{}", "kind: NetworkPolicy")]
+    [InlineData("{ auth: { enabled: false }, networkPolicy: { enabled: true } }", "- podSelector: {}")]
+    [InlineData("auth: { existingSecret: mine, existingSecretKey: root }", "secretName: \"mine\", items: [{ key: \"root\"")]
     [InlineData("metrics: { podMonitor: true }", "kind: PodMonitor")]
     [InlineData("metrics: { prometheusRule: true }", "- alert: ")]
     public async Task A_value_reaches_its_object(string values, string expected)
@@ -65,8 +73,31 @@ public sealed class ChartRenderingTests : IDisposable
         Assert.Contains(expected, rendered.Succeeded(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("auth: { enabled: false }", "password")]
+    [InlineData("auth: { enabled: false }", "NetworkPolicy")]
+    [InlineData("networkPolicy: { enabled: false }", "NetworkPolicy")]
+    [InlineData("extraEnv: [{ name: ETCD_ROOT_PASSWORD, value: mine }]", "ETCD_ROOT_PASSWORD_FILE")]
+    [InlineData("{ tls: { enabled: true, existingSecret: a }, extraEnv: [{ name: ETCD_PEER_CERT_ALLOWED_CN, value: b }] }", "ALLOWED_HOSTNAME")]
+    public async Task A_value_replaces_a_default(string values, string absent)
+    {
+        var rendered = await RenderAsync(values);
+
+        Assert.DoesNotContain(absent, rendered.Succeeded(), StringComparison.Ordinal);
+    }
+
+    /// <summary>Argo CD renders the chart at each sync, and would change a generated password.</summary>
     [Fact]
-    public async Task The_only_hook_is_the_test()
+    public async Task Without_a_cluster_no_password_is_generated()
+    {
+        var rendered = await RenderAsync("auth: { enabled: true }");
+
+        Assert.DoesNotContain("kind: Secret", rendered.Succeeded(), StringComparison.Ordinal);
+        Assert.Contains("secretName: \"orders-kvactors-root\"", rendered.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Without_a_cluster_the_only_hook_is_the_test()
     {
         var rendered = await RenderAsync("{}", "--skip-tests");
 

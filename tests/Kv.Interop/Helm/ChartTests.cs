@@ -13,9 +13,18 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
 {
     private const string Page = "operating/kubernetes.md";
     private const string Rollout = "\nkubectl rollout status statefulset/kvactors";
+    private const string StartNoPods = "kubectl cordon $(kubectl get nodes -o name)";
+    private const string WaitForVolumes = "for i in 0 1 2; do kubectl wait --for=create pvc/data-kvactors-$i; done";
+    private const string MountedSecret =
+        """kubectl get statefulset kvactors -o jsonpath='{.spec.template.spec.volumes[?(@.name=="auth")].secret.secretName}'""";
+
+    /// <summary>Release 0.5.0, whose chart sets no password by default.</summary>
+    private const string OpenRelease = "51836c7d";
+
     private static readonly string _version = typeof(KvServer).Assembly.GetName().Version!.ToString(3);
     private static readonly string _install = $"helm install kvactors kvactors-{_version}.tgz";
-    private static readonly string _upgrade = $"helm upgrade kvactors kvactors-{_version}.tgz --reuse-values";
+    private static readonly string _upgradeWithDefaults = $"helm upgrade kvactors kvactors-{_version}.tgz";
+    private static readonly string _upgrade = $"{_upgradeWithDefaults} --reuse-values";
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-helm-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -24,8 +33,9 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
     public Task The_data_survives_an_upgrade_scaling_a_lost_volume_and_a_reinstall() => WithChartAsync(async (nodes, run) =>
     {
         Assert.Contains("Phase:          Succeeded", await run(Manual.Commands(Page, "With Helm")[0]), StringComparison.Ordinal);
-        await run("kubectl exec kvactors-0 -- etcdctl put greeting hello");
-        await using (var clients = await JudgedClients.StartAsync(nodes))
+        Assert.Contains("user name is empty", await run("! kubectl exec kvactors-1 -- etcdctl get greeting 2>&1"), StringComparison.Ordinal);
+        var password = await run(ReadPassword);
+        await using (var clients = await JudgedClients.StartAsync(nodes, password))
         {
             var before = nodes.Ready("default");
             await run($"{_upgrade} --set image.tag=next --wait" + Rollout);
@@ -42,14 +52,118 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
             output.WriteLine($"{await clients.JudgeAsync()} requests answered");
         }
 
-        Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
+        Assert.Equal("greeting\nhello\n", await run($"kubectl exec kvactors-1 -- etcdctl --user root:{password} get greeting"));
     });
+
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
+    public Task The_password_is_generated_once() => WithChartAsync(async (_, run) =>
+    {
+        await run(StartNoPods);
+        var notes = await run(_install);
+        var password = await run(ReadPassword);
+
+        Assert.Matches("^[0-9a-zA-Z]{32}$", password);
+        Assert.Contains("kubectl get secret kvactors-root", notes, StringComparison.Ordinal);
+        Assert.DoesNotContain(password, notes, StringComparison.Ordinal);
+        await run("kubectl get networkpolicy kvactors\n" + WaitForVolumes);
+        string[] steps =
+        [
+            _upgrade, _upgradeWithDefaults, "helm rollback kvactors 1", $"helm uninstall kvactors --wait\n{_install}",
+            $"kubectl delete statefulset kvactors --cascade=orphan\n{_upgradeWithDefaults}",
+        ];
+        foreach (var step in steps)
+        {
+            await run(step);
+            Assert.Equal(password, await run(ReadPassword));
+            Assert.Equal("kvactors-root", await run(MountedSecret));
+        }
+
+        await run("""kubectl patch secret kvactors-root --patch '{"stringData": {"password": "changed"}}'""");
+        await run($"{_upgrade}\nhelm rollback kvactors 1");
+        Assert.Equal("changed", await run(ReadPassword));
+
+        await run("kubectl delete secret kvactors-root");
+        Assert.Contains("the Secret kvactors-root is missing", await run($"! {_upgrade} 2>&1"), StringComparison.Ordinal);
+        await run($"{_upgrade} --set auth.existingSecret=mine");
+        Assert.Contains("Set auth.existingSecret=mine", await run($"! {_upgradeWithDefaults} --reset-values 2>&1"), StringComparison.Ordinal);
+    });
+
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm", "history")]
+    public Task An_open_release_gets_a_password_only_on_request() => WithChartAsync(async (_, run) =>
+    {
+        await run($"{StartNoPods}\n{InstallOpenChart()}\n{WaitForVolumes}");
+        string[] steps = [_upgrade, $"{_upgradeWithDefaults} --reset-values", $"kubectl delete statefulset kvactors --cascade=orphan\n{_upgradeWithDefaults}"];
+        foreach (var step in steps)
+        {
+            Assert.Contains("every client has full access", await run(step), StringComparison.Ordinal);
+            Assert.Empty(await run(MountedSecret));
+            Assert.Empty(await run("kubectl get networkpolicies -o name"));
+        }
+
+        await run("helm uninstall kvactors --wait");
+        Assert.Contains("Set auth.enabled=false", await run($"! {_install} 2>&1"), StringComparison.Ordinal);
+        await run($"{_install} --set auth.enabled=false");
+        Assert.Empty(await run(MountedSecret));
+
+        await run($"{_upgrade} --set auth.enabled=true");
+        Assert.Equal("kvactors-root", await run(MountedSecret));
+        Assert.NotEmpty(await run(ReadPassword));
+    });
+
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
+    public Task A_new_certificate_has_the_namespace_in_its_common_name_and_an_issued_one_keeps_its_name() => WithChartAsync(async (_, run) =>
+    {
+        // Helm needs no more of cert-manager than its kind of object.
+        await run("""
+            kubectl apply -f - <<END
+            ---
+            { apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: { name: certificates.cert-manager.io },
+              spec: { group: cert-manager.io, scope: Namespaced, names: { kind: Certificate, plural: certificates }, versions: [
+                { name: v1, served: true, storage: true,
+                  schema: { openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true } } }] } }
+            END
+            kubectl wait --for=condition=Established crd/certificates.cert-manager.io
+            kubectl create secret generic kvactors-tls
+            kubectl annotate secret kvactors-tls cert-manager.io/common-name=kvactors
+            """);
+        Task<string> CommonNameIn(string space) => run(
+            $"{_install} --namespace {space} --dry-run=server --set tls.enabled=true,tls.issuerRef.name=ca | sed -n 's/^  commonName: \"\\(.*\\)\"/\\1/p'");
+
+        Assert.Equal("kvactors.shop\n", await CommonNameIn("shop"));
+        Assert.Matches("^kvactors\\.[0-9a-f]{11}$", await CommonNameIn(new string('n', 63)));
+        Assert.Equal("kvactors\n", await CommonNameIn("default"));
+    });
+
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm", "history")]
+    public Task An_open_release_with_tls_is_upgraded_one_pod_at_a_time_and_then_refuses_the_members_of_another_namespace() =>
+        WithChartAsync(async (nodes, run) =>
+        {
+            Prerequisites.Require("openssl", "curl");
+            var certificates = Manual.Commands(Page, "TLS and users")[0].Split("\nkubectl create secret generic kvactors-root")[0];
+            await run($"""
+                {certificates}
+                mv kvactors.crt own.crt && mv kvactors.key own.key
+                issue kvactors ",DNS:*.kvactors.other.svc,DNS:kvactors-client,DNS:localhost"
+                {InstallOpenChart()} --wait --set tls.enabled=true,tls.existingSecret=kvactors-tls
+                kubectl exec kvactors-0 -- etcdctl put greeting hello
+                """);
+            var before = nodes.Ready("default");
+
+            await run($"{_upgrade} --wait{Rollout}");
+
+            var after = nodes.Ready("default");
+            Assert.Empty(before.Values.Intersect(after.Values));
+            Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
+            var curl = $"curl -sSf --cacert ca.crt --resolve kvactors-client:2380:{after["kvactors-0"]} https://kvactors-client:2380/version";
+            Assert.Contains("etcdserver", await run($"{curl} --cert own.crt --key own.key"), StringComparison.Ordinal);
+            Assert.Empty(await run($"! {curl} --cert kvactors.crt --key kvactors.key"));
+        });
 
     [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
     public Task An_upgrade_that_would_lose_the_data_or_the_quorum_is_refused() => WithChartAsync(async (_, run) =>
     {
         await run($"{_install} --set auth.existingSecret=missing");        // so no pod starts
-        await run("for i in 0 1 2; do kubectl wait --for=create pvc/data-kvactors-$i; done");
+        await run(WaitForVolumes);
         (string Values, string Reason)[] changes =
         [
             ("fullnameOverride=other", "starts an empty cluster on new volumes"),
@@ -78,14 +192,16 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
         Prerequisites.Require("openssl");
         await run($"""
             {Manual.Commands(Page, "TLS and users")[0]}
-            kubectl exec kvactors-0 -- etcdctl put greeting hello
+            {Manual.Commands(Page, "TLS and users")[1]}
+            {AsRoot(0)} put greeting hello
             kubectl annotate pvc --selector app.kubernetes.io/name=kvactors kvactors/tls=true
             kubectl delete -f kvactors-tls.yaml -f kvactors.yaml --cascade=foreground
             """);
 
         Assert.Contains("tls.enabled must be true", await run($"! {_install} 2>&1"), StringComparison.Ordinal);
         await run($"{_install} --wait --set tls.enabled=true,tls.existingSecret=kvactors-tls");
-        Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
+        Assert.Equal("greeting\nhello\n", await run($"{AsRoot(1)} get greeting"));
+        Assert.Contains("app", await run($"{AsRoot(1)} user get alice"), StringComparison.Ordinal);
     });
 
     [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "helm")]
@@ -128,7 +244,7 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
             kubectl create secret generic bucket {credentials}
             kubectl create secret generic backup-keys --from-literal=keys="$(openssl rand -base64 32)"
             {_install} --wait
-            kubectl exec kvactors-0 -- etcdctl put greeting hello
+            {AsRoot(0)} put greeting hello
             {_upgrade} {Values}{Rollout}
             """);
         var metrics = string.Join(' ', nodes.Ready("default").Values.Select(static address => $"http://{address}:2381/metrics"));
@@ -139,7 +255,7 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
             {_install} {Values},flags.restore-from={Target}
             """);
 
-        Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
+        Assert.Equal("greeting\nhello\n", await run($"{AsRoot(1)} get greeting"));
     });
 
     /// <summary>The source is a real etcd with the Secret of Bitnami's chart. Without a kubelet, the pod's address replaces the forwarded port.</summary>
@@ -167,6 +283,12 @@ public sealed class ChartTests(ITestOutputHelper output) : IDisposable
         Assert.Contains("user name is empty", await run("! kubectl exec kvactors-1 -- etcdctl get greeting 2>&1"), StringComparison.Ordinal);
         Assert.DoesNotContain("--take-over", await run("kubectl get pods -o json"), StringComparison.Ordinal);
     });
+
+    /// <summary>Returns commands, the last of which takes further options.</summary>
+    private static string InstallOpenChart() => $"""
+        git -C '{KvServer.Repository()}' archive {OpenRelease} build/helm build/monitoring | tar x
+        helm install kvactors build/helm/kvactors
+        """;
 
     private Task WithChartAsync(Func<KubeNodes, Func<string, Task<string>>, Task> test) => KubeCluster.RunAsync(_folder, async (nodes, run) =>
     {

@@ -14,6 +14,7 @@
 {{- include "kvactors.checkSecrets" . -}}
 {{- include "kvactors.checkSettings" . -}}
 {{- include "kvactors.checkUpgrade" . -}}
+{{- include "kvactors.checkPassword" . -}}
 {{- end -}}
 
 {{- define "kvactors.checkStorage" -}}
@@ -110,15 +111,12 @@
     {{- fail (printf "the name would change from %s to %s, which starts an empty cluster on new volumes. Set fullnameOverride=%s" .metadata.name $name .metadata.name) -}}
   {{- end -}}
 {{- end -}}
-{{- /* The volumes outlast the StatefulSet and the release. */ -}}
-{{- $volumes := 0 -}}
-{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items -}}
-  {{- if and (regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name) (not .metadata.deletionTimestamp) -}}
-    {{- $volumes = add1 $volumes -}}
-    {{- $hasTls := eq (dig "metadata" "annotations" "kvactors/tls" "" .) "true" -}}
-    {{- if ne $hasTls $.Values.tls.enabled -}}
-      {{- fail (printf "tls.enabled must be %t, as when the volume %s was created: the members keep their peer URLs, and would not reach each other. To change it, install a second release, and let it take over the data" $hasTls .metadata.name) -}}
-    {{- end -}}
+{{- $claims := include "kvactors.volumes" . | fromJsonArray -}}
+{{- $volumes := len $claims -}}
+{{- range $claim := $claims -}}
+  {{- $hasTls := eq (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim | dig "metadata" "annotations" "kvactors/tls" "") "true" -}}
+  {{- if ne $hasTls $.Values.tls.enabled -}}
+    {{- fail (printf "tls.enabled must be %t, as when the volume %s was created: the members keep their peer URLs, and would not reach each other. To change it, install a second release, and let it take over the data" $hasTls $claim) -}}
   {{- end -}}
 {{- end -}}
 {{- $unready := include "kvactors.firstUnreadyPod" . -}}

@@ -55,6 +55,52 @@ securityContext:
 {{- .Values.tls.existingSecret | default (printf "%s-tls" (include "kvactors.fullname" .)) -}}
 {{- end -}}
 
+{{/* A name that only the certificates of this release's members have, even if other namespaces share the issuer. */}}
+{{- define "kvactors.peerName" -}}
+{{- $name := include "kvactors.fullname" . -}}
+{{- printf "%s-0.%s.%s.svc" $name $name .Release.Namespace -}}
+{{- end -}}
+
+{{/*
+The common name of the members' certificate, which is also a user's name. A new one has the namespace, and at most 64 characters.
+An existing one stays, because running members may admit only that. Without a cluster, any certificate may be an existing one.
+*/}}
+{{- define "kvactors.commonName" -}}
+{{- $name := include "kvactors.fullname" . -}}
+{{- $issued := lookup "v1" "Secret" .Release.Namespace (include "kvactors.tlsSecret" .) -}}
+{{- $full := printf "%s.%s" $name .Release.Namespace -}}
+{{- if or $issued (not (include "kvactors.seesCluster" .)) -}}
+  {{- dig "metadata" "annotations" "cert-manager.io/common-name" $name $issued -}}
+{{- else if le (len $full) 64 -}}
+  {{- $full -}}
+{{- else -}}
+  {{- printf "%s.%s" $name (sha256sum .Release.Namespace | trunc 11) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* "true" if lookup sees a cluster. Under helm template and Argo CD it does not. */}}
+{{- define "kvactors.seesCluster" -}}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}true{{ end -}}
+{{- end -}}
+
+{{/* The names of the members' volumes, as a JSON list. They outlast the StatefulSet and the release. */}}
+{{- define "kvactors.volumes" -}}
+{{- $names := list -}}
+{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items -}}
+  {{- if and (regexMatch (printf "^data-%s-[0-9]+$" (include "kvactors.fullname" $)) .metadata.name) (not .metadata.deletionTimestamp) -}}
+    {{- $names = append $names .metadata.name -}}
+  {{- end -}}
+{{- end -}}
+{{- toJson $names -}}
+{{- end -}}
+
+{{/* Takes a list of the context and a pattern. It is not empty if a name in extraEnv matches. */}}
+{{- define "kvactors.hasVariable" -}}
+{{- range (first .).Values.extraEnv -}}
+  {{- if regexMatch (last $) .name }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Helm reads the numbers of a values file as floats, and would print a large one with an exponent. */}}
 {{- define "kvactors.text" -}}
 {{- if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else }}{{ . }}{{ end -}}

@@ -8,10 +8,14 @@
 {{- end -}}
 {{- $flags := include "kvactors.flags" . | fromJson -}}
 {{- $takesOver := get $flags "take-over-from" -}}
+{{- $password := include "kvactors.password" . | fromJson -}}
 {{- $annotations := .Values.podAnnotations | default dict | deepCopy -}}
 {{- if or .Values.tls.enabled .Values.hocon -}}
-{{- $_ := set $annotations "checksum/config" (list .Values.tls.clientAuth .Values.hocon | toJson | sha256sum) -}}
+{{- $_ := set $annotations "checksum/config" (list .Values.tls.clientAuth (include "kvactors.peerName" .) .Values.hocon | toJson | sha256sum) -}}
 {{- end -}}
+{{- if and $password (not (include "kvactors.seesCluster" .)) -}}
+# The pods wait until the Secret {{ $password.name }} has the password of root, in the key "{{ $password.key }}".
+{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "kvactors.metadata" (list . "") }}
@@ -27,6 +31,9 @@ spec:
     metadata:
       labels:
         {{- include "kvactors.selector" . | nindent 8 }}
+        {{- if $password }}
+        kvactors/password: "true"  # root password
+        {{- end }}
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -86,7 +93,7 @@ spec:
             {{- if .Values.backup.keySecret }}
             - --backup-key-file=/backup-keys/keys
             {{- end }}
-            {{- if and $takesOver .Values.auth.existingSecret }}
+            {{- if and $takesOver $password }}
             - --take-over-user=root
             - --take-over-password-file=/auth/password
             {{- end }}
@@ -96,8 +103,8 @@ spec:
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
-            {{- if and .Values.auth.existingSecret (not $takesOver) }}
-            - { name: ETCD_ROOT_PASSWORD_FILE, value: /auth/password }
+            {{- if and $password (not $takesOver) }}
+            - { name: ETCD_ROOT_PASSWORD_FILE, value: /auth/password }  # root password
             {{- end }}
             {{- if .Values.hocon }}
             - { name: KV_HOCON, value: /hocon/kvactors.conf }
@@ -133,8 +140,8 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tls, mountPath: /tls, readOnly: true }
-            {{- if .Values.auth.existingSecret }}
-            - { name: auth, mountPath: /auth, readOnly: true }
+            {{- if $password }}
+            - { name: auth, mountPath: /auth, readOnly: true }  # root password
             {{- end }}
             {{- if .Values.backup.keySecret }}
             - { name: backup-keys, mountPath: /backup-keys, readOnly: true }
@@ -148,9 +155,8 @@ spec:
       volumes:
         - name: tls
           secret: { secretName: {{ include "kvactors.tlsSecret" . | quote }}, optional: {{ not .Values.tls.enabled }}, defaultMode: 0440 }
-        {{- with .Values.auth.existingSecret }}
-        - name: auth
-          secret: { secretName: {{ quote . }}, items: [{ key: {{ quote $.Values.auth.existingSecretKey }}, path: password }], defaultMode: 0440 }
+        {{- with $password }}
+        - { name: auth, secret: { secretName: {{ quote .name }}, items: [{ key: {{ quote .key }}, path: password }], defaultMode: 0440 } }  # root password
         {{- end }}
         {{- with .Values.backup.keySecret }}
         - name: backup-keys

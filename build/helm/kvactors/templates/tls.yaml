@@ -15,7 +15,10 @@ data:
   ETCD_PEER_KEY_FILE: /tls/tls.key
   ETCD_PEER_TRUSTED_CA_FILE: /tls/ca.crt
   ETCD_PEER_CLIENT_CERT_AUTH: "true"
-  ETCD_PEER_CERT_ALLOWED_CN: {{ quote $name }}  # stops users from connecting as members
+  {{- $flags := include "kvactors.flags" . | fromJson }}
+  {{- if not (or (get $flags "peer-cert-allowed-cn") (include "kvactors.hasVariable" (list . "^ETCD_PEER_CERT_ALLOWED_CN$"))) }}
+  ETCD_PEER_CERT_ALLOWED_HOSTNAME: {{ include "kvactors.peerName" . | quote }}  # keeps out users, and the members of other namespaces
+  {{- end }}
   ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION: "true"  # a pod's address is in no certificate
   # For etcdctl inside a pod: kubectl exec {{ $name }}-0 -- etcdctl endpoint status
   ETCDCTL_ENDPOINTS: https://localhost:2379
@@ -32,7 +35,7 @@ spec:
   secretName: {{ include "kvactors.tlsSecret" . | quote }}
   issuerRef:
     {{- toYaml .Values.tls.issuerRef | nindent 4 }}
-  commonName: {{ quote $name }}
+  commonName: {{ include "kvactors.commonName" . | quote }}
   dnsNames:
     - "*.{{ $name }}.{{ $namespace }}.svc"
     - "*.{{ $name }}.{{ $namespace }}.svc.cluster.local"

@@ -27,6 +27,8 @@ spec:
           image: shop:1
           env:
             - { name: Store, value: "http://kvactors-0.kvactors:2379,http://kvactors-1.kvactors:2379,http://kvactors-2.kvactors:2379" }
+            - { name: Kv__Client__User, value: root }           # a store without a password ignores these two
+            - { name: Kv__Client__Password, valueFrom: { secretKeyRef: { name: kvactors-root, key: password, optional: true } } }
           ports:
             - { name: http, containerPort: 8080 }
             - { name: akka, containerPort: 4053 }

@@ -27,9 +27,9 @@ spec:
         - { name: ETCDCTL_CERT, value: /tls/tls.crt }
         - { name: ETCDCTL_KEY, value: /tls/tls.key }
         {{- end }}
-        {{- with .Values.auth.existingSecret }}
+        {{- with include "kvactors.password" . | fromJson }}
         - { name: ETCDCTL_USER, value: root }
-        - { name: ETCDCTL_PASSWORD, valueFrom: { secretKeyRef: { name: {{ quote . }}, key: {{ quote $.Values.auth.existingSecretKey }} } } }
+        - { name: ETCDCTL_PASSWORD, valueFrom: { secretKeyRef: { name: {{ quote .name }}, key: {{ quote .key }} } } }
         {{- end }}
       resources:
         requests: { cpu: 10m, memory: 64Mi }
