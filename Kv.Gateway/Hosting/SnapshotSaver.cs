@@ -63,17 +63,17 @@ internal static class SnapshotSaver
         {
             var rest = string.Create(
                 CultureInfo.InvariantCulture, $"lost: the writes after revision {root.Kv.CurrentRevision}, because one of them needs a damaged value");
-            return ($"{rest}\n{await SalvageAsync(options, root, file).ConfigureAwait(false)}", SalvagedExitCode);
+            return ($"{rest}\n{Salvage(options, root, file)}", SalvagedExitCode);
         }
 
         try
         {
             await using var snapshot = await node.OpenSnapshotAsync(CancellationToken.None).ConfigureAwait(false);
-            await WriteAsync(file, snapshot.CopyTo).ConfigureAwait(false);
+            Write(file, snapshot.CopyTo);
         }
         catch (LostValueException)
         {
-            return (await SalvageAsync(options, root, file).ConfigureAwait(false), SalvagedExitCode);
+            return (Salvage(options, root, file), SalvagedExitCode);
         }
 
         var saved = string.Create(
@@ -88,10 +88,10 @@ internal static class SnapshotSaver
         return hasOtherVoters && !IncarnationFile.HasGracefulStop(PhysicalDisk.Instance, options.DataDir);
     }
 
-    private static async Task<string> SalvageAsync(KvServerOptions options, StoreRoot root, string file)
+    private static string Salvage(KvServerOptions options, StoreRoot root, string file)
     {
         var salvaged = new SalvagedSnapshot(root);
-        await WriteAsync(file, salvaged.WriteTo).ConfigureAwait(false);
+        Write(file, salvaged.WriteTo);
         var summary = string.Create(
             CultureInfo.InvariantCulture,
             $"salvaged {options.DataDir} to {file}: revision {root.Kv.CurrentRevision}, {salvaged.Keys} keys. "
@@ -100,16 +100,18 @@ internal static class SnapshotSaver
     }
 
     /// <summary>Writes the database followed by its SHA-256, as etcd's tools expect. The file gets its final name only when it is complete.</summary>
-    private static async Task WriteAsync(string file, Action<Stream> writeDatabase)
+    private static void Write(string file, Action<Stream> writeDatabase)
     {
         var partial = $"{file}.part";
-        await using (var target = File.Create(partial))
+        File.Delete(partial);                                  // only a new file is sure to be readable by its owner alone
+        using (var created = PhysicalDisk.Instance.Open(partial, DiskOpen.Create))
         {
+            using var target = new DiskStream(created);
             writeDatabase(target);
             target.Position = 0;
-            var hash = await SHA256.HashDataAsync(target).ConfigureAwait(false);
-            await target.WriteAsync(hash).ConfigureAwait(false);
-            target.Flush(flushToDisk: true);
+            target.Write(SHA256.HashData(target));
+            target.Flush();
+            created.Sync();
         }
 
         PhysicalDisk.RenameToNew(partial, file);

@@ -83,8 +83,8 @@ internal static class StoppedMember
             throw new DirectoryNotFoundException($"{dataDir} holds neither a checkpoint nor a log in {walDir}");
         }
 
-        Directory.CreateDirectory(Path.Combine(target, "snap"));
-        Directory.CreateDirectory(Path.Combine(target, "wal"));
+        PhysicalDisk.Instance.CreateDirectory(Path.Combine(target, "snap"));
+        PhysicalDisk.Instance.CreateDirectory(Path.Combine(target, "wal"));
         var records = Files(member, copy.Suffix).Concat(Files(member, "").Where(static file => file.Name == DataDirectory.FormatName)).Distinct();
         foreach (var (path, name) in records.Where(static file => file.Name is DataLayout.Format or DataLayout.Identity or DataLayout.Release))
         {

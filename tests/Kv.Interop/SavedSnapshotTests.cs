@@ -40,6 +40,28 @@ public sealed class SavedSnapshotTests
         }
     }
 
+    [InteropFact("etcdctl")]
+    [OnlyOn(Systems.Unix)]
+    public async Task Only_their_owner_can_read_the_data_the_backups_the_audit_log_and_a_saved_snapshot()
+    {
+        await using var member = KvServer.Prepare("default");
+        var copies = Directory.CreateDirectory(Path.Combine(member.Scratch, "copies")).FullName;
+        member.UseFlags($"--backup-dir={copies}", $"--backup-to={copies}", $"--audit-log-path={copies}/audit.log");
+        await member.LaunchAsync();
+        await CtlAsync("--endpoints", member.Endpoint, "put", "k", "v");
+        await member.LogHasAsync("saved and verified a backup");
+        await Eventually.HoldsAsync(() => Directory.GetDirectories(copies, "bases", SearchOption.AllDirectories).Length > 0);
+        await member.TerminateAsync();
+        await File.WriteAllTextAsync($"{copies}/saved.db.part", "left by a crash", TestContext.Current.CancellationToken);
+
+        (await SaveAsync(member, $"{copies}/saved.db")).Succeeded();
+
+        const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        string[] folders = [copies, member.DataDir];
+        var created = folders.SelectMany(static folder => Directory.GetFileSystemEntries(folder, "*", SearchOption.AllDirectories));
+        Assert.Empty(created.Where(static path => !OperatingSystem.IsWindows() && (File.GetUnixFileMode(path) & ~Owner) != 0).ToList());
+    }
+
     private static Task<CommandResult> SaveAsync(KvServer member, string file) =>
         Command.RunAsync(KvServer.Host, [KvServer.Assembly(), $"--data-dir={member.DataDir}", $"--save-snapshot={file}"]);
 
