@@ -368,14 +368,14 @@ public sealed class MemberRecovery
 
     private IReadOnlyList<StoredBackup> LaterBackups()
     {
-        if (_current is not { } state)
+        if (_current is not { } state || _settings.Backup.Directory.Length == 0)
         {
             return [];
         }
 
         var present = new StoredBackup("", state.Kv.CurrentRevision, state.Lineage, state.Members);
         var owner = BackupOwner.Of(_settings, state.Lineage.Cluster);
-        return BackupSearch.NewerThan(_disk, _settings.Backup.Directory, present, owner);
+        return BackupSearch.NewerThan(_disk, _settings.Backup.Directory, present, owner, BackupKeys.Read(_disk, _settings.ContinuousBackup.KeyFile));
     }
 
     private DataDirectory Open() => DataDirectory.Open(_disk, _settings.DataDir, _settings.WalDir, isForced: true);

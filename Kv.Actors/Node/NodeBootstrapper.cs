@@ -89,10 +89,11 @@ internal sealed class NodeBootstrapper
 
     private async Task<KvNode> StartAsync()
     {
-        if (_settings.ContinuousBackup is { To.Length: > 0 } backup && !_host.IsCopy)
+        var backup = _settings.ContinuousBackup;
+        if ((backup.To.Length > 0 || _settings.Backup.Directory.Length > 0) && !_host.IsCopy)
         {
             BackupKeys.Read(_host.Disk, backup.KeyFile);       // a wrong setting ends the start, and a bucket that is down does not
-            _backupStore = _host.OpenStore(backup.To);
+            _backupStore = backup.To.Length > 0 ? _host.OpenStore(backup.To) : null;
         }
 
         var locked = await LockedDirectory.OpenAsync(_disk, _settings, _host).ConfigureAwait(false);

@@ -395,7 +395,7 @@ public static class EtcdFlags
                 "How far back the continuous backup can be restored. 0 keeps everything."),
             Yes(
                 "backup-key-file", Text, Backups, "kv.backup.continuous.key-file",
-                "File with the keys of the continuous backup, one on each line. The first encrypts, and all decrypt. Empty means no encryption."),
+                "File with the keys of scheduled and continuous backups, one on each line. The first encrypts, and all decrypt. Empty means no encryption."),
             Yes(
                 "restore-from", Text, Backups, "kv.cluster.restore-from",
                 "Backup to restore a new cluster from: a file, a directory whose newest backup is used, or the location of a continuous backup. "

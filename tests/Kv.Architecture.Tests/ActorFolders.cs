@@ -25,6 +25,7 @@ internal static class ActorFolders
         ["Backup/Scheduled/Files"] = "Backups",
         ["Backup/Continuous"] = "ContinuousBackup",
         ["Backup/Continuous/Timelines"] = "ContinuousBackups",
+        ["Backup/Encryption"] = "ContinuousBackups",
         ["Applications/AkkaCluster/Clustering"] = "Clustering",
         ["Applications/Persistence"] = "EventStore",
         ["Applications/Persistence/Events"] = "Events",

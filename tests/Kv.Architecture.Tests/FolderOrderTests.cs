@@ -39,7 +39,7 @@ public sealed class FolderOrderTests
             ["Consensus"],
             ["Store", "Consensus/Peers"],
             ["Node/Settings", "Consensus/Remoting"],
-            ["Common/Dispatch"],
+            ["Common/Dispatch", "Backup/Encryption"],
             ["Applications/AkkaCluster/Clustering", "Backup/Scheduled/Files"],
             ["Backup/Continuous/Timelines"],
             ["Node/Bootstrap"],

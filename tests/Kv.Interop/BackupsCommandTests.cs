@@ -42,7 +42,9 @@ public sealed class BackupsCommandTests
             (2, "--export needs a value", [empty.FullName, "--export", "--verify"]),
             (2, "is not a revision", [empty.FullName, "--restore-to=yesterday"]),
             (2, "in the future", [empty.FullName, "--restore-to=2999-01-01T00:00:00Z"]),
-            (1, "need a continuous backup", [empty.FullName, $"--export={empty.FullName}/x.db"]),
+            (1, "needs a continuous backup", [empty.FullName, "--restore-to=5"]),
+            (1, "nothing was exported: there is no backup", [empty.FullName, $"--export={empty.FullName}/x.db"]),
+            (1, "the key file", [empty.FullName, $"--backup-key-file={empty.FullName}/missing"]),
             (1, "ftp:// is not supported", ["ftp://127.0.0.1/backups"]),
         ];
         foreach (var (code, cause, arguments) in cases)

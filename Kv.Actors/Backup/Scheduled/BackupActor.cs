@@ -123,7 +123,7 @@ internal sealed class BackupActor : HandlerActor, IWithTimers
         return at;
     }
 
-    /// <summary>Logs each unrelated history and each damaged file once.</summary>
+    /// <summary>Logs each unrelated history and each file that cannot be restored once.</summary>
     private void Warn(IReadOnlyList<BackupHistory> unrelated, IReadOnlyList<BackupCatalog.Entry> damaged)
     {
         var warnings = new HashSet<string>();

@@ -20,7 +20,10 @@ internal sealed class BackupFeature(RunningCore node) : NodeFeature
         if (setup.Settings.Backup is { Directory.Length: > 0 } backup)
         {
             var owner = BackupOwner.Of(setup.Settings, member.Status.Cluster);
-            var writer = new BackupWriter(setup.Host.Disk, backup, owner, shared.Clock, BackupFile.LogOf(setup.Identity.Log));
+            var writer = new BackupWriter(setup.Host.Disk, backup, owner, shared.Clock, BackupFile.LogOf(setup.Identity.Log))
+            {
+                KeyFile = setup.Settings.ContinuousBackup.KeyFile,
+            };
             node.TopLevel.Start(ActorProps.Of(() => new BackupActor(backup, writer, member, shared, status => _status = status)), "backup");
         }
     }

@@ -24,6 +24,9 @@ internal sealed record RestorePlan
 
     public required StoredBackup Backup { get; init; }
 
+    /// <summary>The keys that decrypt it.</summary>
+    public BackupKeys Keys { get; init; } = BackupKeys.None;
+
     /// <summary>The point to download if the backup is a continuous one; null for a file. The plan's user disposes it.</summary>
     public ContinuousRestore? Continuous { get; init; }
 
@@ -119,19 +122,20 @@ internal sealed record RestorePlan
         var continuous = await ContinuousRestore
             .FindAsync(settings.RestoreFrom, settings.RestoreTo, OwnerOf(settings), keys, host.OpenStore, host.Executor, host.Stopping, reporter)
             .ConfigureAwait(false);
-        return Create(host.Disk, settings, current, continuous.Backup, []) with { Continuous = continuous, SearchedAt = now };
+        return Create(host.Disk, settings, current, continuous.Backup, [], keys) with { Continuous = continuous, SearchedAt = now };
     }
 
     /// <summary>Like <see cref="CreateAsync"/>, for a file or a directory of scheduled backups.</summary>
     public static RestorePlan Create(IDisk disk, KvSettings settings, StoreRoot? current)
     {
-        var (backup, damaged) = BackupSearch.Find(disk, settings.RestoreFrom, OwnerOf(settings));
+        var keys = BackupKeys.Read(disk, settings.ContinuousBackup.KeyFile);
+        var (backup, damaged) = BackupSearch.Find(disk, settings.RestoreFrom, OwnerOf(settings), keys);
         if (settings.RestoreTo != RestorePoint.Latest)
         {
             throw new InvalidDataException($"--restore-to needs a continuous backup (--backup-to), and {settings.RestoreFrom} is not one");
         }
 
-        return Create(disk, settings, current, backup, damaged);
+        return Create(disk, settings, current, backup, damaged, keys);
     }
 
     /// <summary>Returns the plan with another identity, as the first pod of a StatefulSet may restore alone.</summary>
@@ -144,7 +148,7 @@ internal sealed record RestorePlan
         return BackupOwner.Of(settings, cluster);
     }
 
-    private static RestorePlan Create(IDisk disk, KvSettings settings, StoreRoot? current, StoredBackup backup, IReadOnlyList<string> damaged)
+    private static RestorePlan Create(IDisk disk, KvSettings settings, StoreRoot? current, StoredBackup backup, IReadOnlyList<string> damaged, BackupKeys keys)
     {
         var saved = Voters(backup.Members);
         var present = Voters(current?.Members ?? MemberSet.Empty);
@@ -179,9 +183,10 @@ internal sealed record RestorePlan
         return new RestorePlan
         {
             Backup = backup,
+            Keys = keys,
             Damaged = damaged,
             Current = current is null ? null : (current.Lineage, current.Kv.CurrentRevision),
-            Newer = BackupSearch.NewerThan(disk, settings.Backup.Directory, backup, OwnerOf(settings)),
+            Newer = BackupSearch.NewerThan(disk, settings.Backup.Directory, backup, OwnerOf(settings), keys),
             Members = members,
             Token = token,
             Initial = whyNot is null ? new MemberIdentity(self!.Id, cluster, members, []) : null,

@@ -70,11 +70,12 @@ internal sealed class RestoredBackup
                 throw new ArgumentException($"{path} is not downloaded", nameof(plan));
             }
 
-            using var reader = rebuilt?.OpenMetadata() ?? new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
+            var file = new BackupDisk(disk, plan.Keys);
+            using var reader = rebuilt?.OpenMetadata() ?? new BoltReader(BoltSource.From(file.Open(path, DiskOpen.Read)));
             var source = new BoltBucketSource(reader);
             var index = Math.Max(1, EtcdSchema.ReadMetadata(source).ConsistentIndex);
             var discardsHistory = seenRevision is not null;
-            var keys = rebuilt is null ? InitialKeys.InDatabase(disk, path, reader, limits, discardsHistory) : InitialKeys.Of(rebuilt, limits, discardsHistory);
+            var keys = rebuilt is null ? InitialKeys.InDatabase(file, path, reader, limits, discardsHistory) : InitialKeys.Of(rebuilt, limits, discardsHistory);
             checkpoint = InitialCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1, keys);
         }
         catch (Exception unreadable) when (unreadable is DamagedFileException or KeysDoNotFitException)

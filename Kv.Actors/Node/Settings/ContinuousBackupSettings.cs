@@ -10,7 +10,7 @@ internal sealed record ContinuousBackupSettings
     /// <summary>The bucket or directory; empty for no continuous backup.</summary>
     public string To { get; init; } = "";
 
-    /// <summary>The file with the encryption keys; empty for no encryption. Restores use it too.</summary>
+    /// <summary>The file with the encryption keys; empty for no encryption. Scheduled backups and restores use it too.</summary>
     public string KeyFile { get; init; } = "";
 
     /// <summary>The age of the oldest state that can be restored; zero keeps everything.</summary>

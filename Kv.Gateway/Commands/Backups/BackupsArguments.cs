@@ -3,7 +3,7 @@ using Kv.Actors.Settings;
 namespace Kv.Gateway.Commands.Backups;
 
 /// <summary>The command line of <see cref="BackupsCommand"/>.</summary>
-/// <param name="Location">A directory, a bucket's prefix, or one timeline in either.</param>
+/// <param name="Location">A directory, a bucket's prefix, or one timeline in either. For an export, also one file.</param>
 /// <param name="Verifies">Whether the objects of a continuous backup are downloaded.</param>
 /// <param name="Export">The file to write; empty for a listing.</param>
 /// <param name="KeyFile">Empty for no encryption.</param>
@@ -16,15 +16,18 @@ internal sealed record BackupsArguments(string Location, bool Verifies, string E
           Scheduled backups (--backup-dir) are listed by lineage and revision, and each file is verified.
           A continuous backup (--backup-to) is listed by timeline, with the ranges that can be restored. LOCATION may be one timeline's folder.
 
+        Flags:
+          --export=FILE
+            Writes the backup that a restore would take as a snapshot that etcdutl reads. LOCATION may be the file of one scheduled backup.
+            FILE must not exist, and is not encrypted. A continuous backup needs twice its size beside it.
+          --backup-key-file=FILE
+            The keys of encrypted backups.
+
         Flags for a continuous backup:
           --verify
             Downloads and verifies every object that a restore may need, and replays the newest range. Needs room for the store in TMPDIR.
-          --export=FILE
-            Writes a state as a snapshot that etcdutl reads. The file must not exist, and is not encrypted. Needs twice its size beside it.
           --restore-to=TIME|REVISION
             The state to export or to look for: a revision, a time such as 2026-12-26T14:05:00Z, or an age such as 10m. Default: the latest.
-          --backup-key-file=FILE
-            The keys of an encrypted backup.
 
         Exit code: 1 if a backup is damaged or cannot be read, or the export fails; 2 for a wrong command line.
         """;

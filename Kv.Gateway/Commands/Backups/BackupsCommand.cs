@@ -15,7 +15,7 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
     private const int Good = 0, Failed = 1, WrongUsage = 2;
 
     public static CommandDefinition Definition { get; } = new(
-        "backups", "Lists and verifies backups, and exports a state of a continuous backup as a snapshot.", BackupsArguments.Usage,
+        "backups", "Lists and verifies backups, and exports one as a snapshot for etcd's tools.", BackupsArguments.Usage,
         static (arguments, context) => new BackupsCommand(PhysicalDisk.Instance, context).RunAsync(arguments));
 
     private RestoreReporter Reporter => new(context.Clock, Report, Report);
@@ -35,30 +35,40 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
         }
 
         var (location, code) = (arguments.Location, Good);
+        var exports = arguments.Export.Length > 0;
+        BackupKeys keys;
+        bool isContinuous;
         try
         {
-            if (!ContinuousRestore.IsAt(disk, location))
+            keys = BackupKeys.Read(disk, arguments.KeyFile);
+            isContinuous = ContinuousRestore.IsAt(disk, location);
+            if (!isContinuous && arguments.Point != RestorePoint.Latest && Path.Exists(location))
             {
-                if ((arguments.Export.Length > 0 || arguments.Point != RestorePoint.Latest) && disk.DirectoryExists(location))
-                {
-                    return Fail($"--export and --restore-to need a continuous backup (--backup-to), and {location} is not one");
-                }
+                return Fail($"--restore-to needs a continuous backup (--backup-to), and {location} is not one");
+            }
 
-                var listing = BackupListing.Read(disk, location);
+            if (!exports && !isContinuous)
+            {
+                var listing = BackupListing.Read(disk, location, keys);
                 return Math.Max(Print(listing, location), arguments.Verifies && listing.Lineages.Count == 0 ? Failed : Good);
             }
 
-            if (arguments.Export.Length == 0 && disk.DirectoryExists(location))
+            if (!exports && disk.DirectoryExists(location))
             {
-                code = PrintBesideTimelines(BackupListing.Read(disk, location), location);
+                code = PrintBesideTimelines(BackupListing.Read(disk, location, keys), location);
             }
+        }
+        catch (InvalidDataException unusable)
+        {
+            return Fail(arguments, unusable);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             return Fail($"cannot read {location}: {failure.Message}");
         }
 
-        return Math.Max(code, await RunContinuousAsync(arguments).ConfigureAwait(false));
+        Task<int> WorkAsync(CancellationToken cancel) => exports ? ExportAsync(arguments, keys, isContinuous, cancel) : ListAsync(arguments, keys, cancel);
+        return Math.Max(code, await RunUntilSignalAsync(arguments, WorkAsync).ConfigureAwait(false));
     }
 
     private int Print(BackupListing listing, string directory)
@@ -83,16 +93,14 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
     }
 
     /// <summary>A signal ends the process only after the temporary files, which hold the data without encryption, are deleted.</summary>
-    private async Task<int> RunContinuousAsync(BackupsArguments arguments)
+    private async Task<int> RunUntilSignalAsync(BackupsArguments arguments, Func<CancellationToken, Task<int>> work)
     {
         using var stop = new CancellationTokenSource();
         using var signals = new StopSignals((_, _) => stop.Cancel());
         signals.EndInOrder();
         try
         {
-            var keys = BackupKeys.Read(disk, arguments.KeyFile);
-            var work = arguments.Export.Length > 0 ? ExportAsync(arguments, keys, stop.Token) : ListAsync(arguments, keys, stop.Token);
-            return await work.ConfigureAwait(false);
+            return await work(stop.Token).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is OperationCanceledException or IOException && stop.IsCancellationRequested)
         {
@@ -102,7 +110,7 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
         {
-            return Fail(arguments.Export.Length > 0 ? $"nothing was exported: {failure.Message}" : failure.Message);
+            return Fail(arguments, failure);
         }
     }
 
@@ -146,7 +154,7 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
     }
 
     /// <summary>Works in a directory beside the file, so that the file can get its name when it is complete.</summary>
-    private async Task<int> ExportAsync(BackupsArguments arguments, BackupKeys keys, CancellationToken cancel)
+    private async Task<int> ExportAsync(BackupsArguments arguments, BackupKeys keys, bool isContinuous, CancellationToken cancel)
     {
         var file = Path.GetFullPath(arguments.Export);
         if (Path.Exists(file) || Path.GetDirectoryName(file) is not { } parent)
@@ -163,22 +171,53 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
         disk.CreateDirectory(scratch);
         try
         {
-            using var restore = await ContinuousRestore
-                .FindAsync(arguments.Location, arguments.Point, owner: null, keys, ObjectStores.Open, BackgroundExecutor.Threads, cancel, Reporter)
-                .ConfigureAwait(false);
-            var state = await restore.RebuildAsync(disk, scratch, cancel).ConfigureAwait(false);
             var partial = Path.Join(scratch, "export.part");
-            state.Export(disk, partial, cancel);
+            var report = isContinuous
+                ? await ExportStateAsync(arguments, keys, Path.Join(scratch, "state"), partial, cancel).ConfigureAwait(false)
+                : ExportFile(arguments, keys, partial, cancel);
             PhysicalDisk.RenameToNew(partial, file);
             disk.SyncDirectory(parent);
-            var count = BackupsText.Count(state.Root.Kv.Stats.Keys, "key");
-            Print([.. restore.Warnings, $"exported {restore.Position} of {restore.Backup.Path} to {arguments.Export}: {count}"]);
+            Print(report);
             return Good;
         }
         finally
         {
             HeldFiles.OfSystem.Retry(() => Directory.Delete(scratch, recursive: true));
         }
+    }
+
+    /// <summary>Writes a state of a continuous backup.</summary>
+    /// <param name="scratch">A directory for the download, which is emptied afterwards.</param>
+    /// <returns>The lines to print.</returns>
+    private async Task<string[]> ExportStateAsync(BackupsArguments arguments, BackupKeys keys, string scratch, string target, CancellationToken cancel)
+    {
+        using var restore = await ContinuousRestore
+            .FindAsync(arguments.Location, arguments.Point, owner: null, keys, ObjectStores.Open, BackgroundExecutor.Threads, cancel, Reporter)
+            .ConfigureAwait(false);
+        var state = await restore.RebuildAsync(disk, scratch, cancel).ConfigureAwait(false);
+        state.Export(disk, target, cancel);
+        var count = BackupsText.Count(state.Root.Kv.Stats.Keys, "key");
+        return [.. restore.Warnings, $"exported {restore.Position} of {restore.Backup.Path} to {arguments.Export}: {count}"];
+    }
+
+    /// <summary>Writes the content of a scheduled backup.</summary>
+    /// <returns>The lines to print.</returns>
+    private string[] ExportFile(BackupsArguments arguments, BackupKeys keys, string target, CancellationToken cancel)
+    {
+        var (backup, damaged) = BackupSearch.Find(disk, arguments.Location, BackupOwner.Unknown, keys);
+        using var content = new BackupDisk(disk, keys).Open(backup.Path, DiskOpen.Read);
+        using var plain = disk.Open(target, DiskOpen.Create);
+        var buffer = new byte[EncryptedFile.ChunkBytes];
+        for (var offset = 0L; offset < content.Length; offset += buffer.Length)
+        {
+            cancel.ThrowIfCancellationRequested();
+            var read = content.Read(buffer, offset);
+            plain.Write(buffer.AsSpan(0, read), offset);
+        }
+
+        plain.Sync();
+        var warnings = damaged.Select(static name => $"warning: a newer backup is damaged and was skipped: {name}");
+        return [.. warnings, FormattableString.Invariant($"exported revision {backup.Revision} of {backup.Path} to {arguments.Export}")];
     }
 
     private void Print(IEnumerable<string> lines)
@@ -190,6 +229,9 @@ internal sealed class BackupsCommand(IDisk disk, CommandContext context)
     }
 
     private void Report(string line) => context.Error.WriteLine(BackupsText.Printable(line));
+
+    private int Fail(BackupsArguments arguments, Exception failure) =>
+        Fail(arguments.Export.Length > 0 ? $"nothing was exported: {failure.Message}" : failure.Message);
 
     private int Fail(string message)
     {

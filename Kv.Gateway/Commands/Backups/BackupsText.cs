@@ -22,6 +22,12 @@ internal static class BackupsText
                 yield return row;
             }
 
+            if (group.Backups.Any(static backup => backup.EncryptionKey != BackupKeys.NoKey))
+            {
+                var counts = group.Backups.CountBy(static backup => backup.EncryptionKey);
+                yield return $"encryption keys: {string.Join(", ", counts.Select(static files => $"{KeyName(files.Key)} ({Count(files.Value, "file")})"))}";
+            }
+
             yield return "";
         }
 
@@ -115,7 +121,7 @@ internal static class BackupsText
 
         if (timeline.Keys.Count > 0)
         {
-            yield return $"  encryption keys: {string.Join(", ", timeline.Keys.Select(static key => key == BackupKeys.NoKey ? "none" : $"{key:x8}"))}";
+            yield return $"  encryption keys: {string.Join(", ", timeline.Keys.Select(KeyName))}";
         }
 
         var (bases, log) = (timeline.Bases, timeline.Log);
@@ -169,6 +175,8 @@ internal static class BackupsText
         backup.Name,
         Members(backup.Members),
     ];
+
+    private static string KeyName(uint key) => key == BackupKeys.NoKey ? "none" : $"{key:x8}";
 
     private static string Members(IEnumerable<ClusterMember> members) =>
         string.Join(',', members.SelectMany(static member => member.PeerUrls.Select(url => $"{member.Name}={url}")).Order(StringComparer.Ordinal));

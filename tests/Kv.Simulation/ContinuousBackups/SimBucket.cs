@@ -101,7 +101,7 @@ internal sealed class SimBucket
     public IDisk FileSystemOf(SimMachine machine) => new MountedDisk(machine.Disk, _keyDisk);
 
     /// <summary>Verifies and decrypts the content of an object, which stays unchanged.</summary>
-    public ReadOnlyMemory<byte> PayloadOf(string name, byte[] content) => ObjectEnvelope.Open(name, [.. content], Keys);
+    public ReadOnlyMemory<byte> PayloadOf(string name, byte[] content) => ObjectEnvelope.Open(name, content.ToArray(), Keys);
 
     public override string ToString() =>
         $"uploads every {UploadInterval}, bases every {BaseInterval}, retention {Retention}, {(Keys == BackupKeys.None ? "no key" : "encrypted")}";

@@ -1,3 +1,4 @@
+using Kv.Actors.ContinuousBackups;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Backups;
@@ -9,11 +10,16 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
 
     public string Directory { get; } = directory.Length > 1 ? directory.TrimEnd('/') : directory;
 
+    /// <summary>The keys of the encrypted files. Call <see cref="Refresh"/> after a change.</summary>
+    public BackupKeys Keys { get; set; } = BackupKeys.None;
+
     /// <summary>The files that the last <see cref="Refresh"/> found, by name.</summary>
     public IEnumerable<Entry> Entries => _entries.Values.OrderBy(static entry => entry.Path, StringComparer.Ordinal);
 
     /// <summary>The backups among them that are not known to be damaged.</summary>
     public IEnumerable<StoredBackup> Usable => Entries.Where(static entry => entry.Problem is null).Select(static entry => entry.Backup!);
+
+    private BackupDisk Files => new(disk, Keys);
 
     /// <summary>Lists the directory and reads the metadata of new files. Files with other names are ignored.</summary>
     /// <exception cref="IOException">The directory cannot be read.</exception>
@@ -43,7 +49,7 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
         {
             try
             {
-                entry = entry with { Keys = BackupReader.Verify(disk, entry.Path, pause).Keys };
+                entry = entry with { Keys = BackupReader.Verify(Files, entry.Path, pause).Keys };
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
@@ -60,7 +66,7 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
     /// <exception cref="IOException">It cannot be read.</exception>
     public StoredBackup AddVerified(string path, long keys)
     {
-        var backup = BackupReader.Describe(disk, path);
+        var backup = BackupReader.Describe(Files, path);
         _entries[path] = new Entry(path, backup.Name, disk.CreatedAt(path)) { Backup = backup, Keys = keys };
         return backup;
     }
@@ -72,12 +78,12 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
         try
         {
             entry = entry with { Modified = disk.CreatedAt(path) };
-            if (_entries.TryGetValue(path, out var known) && known.Modified == entry.Modified && (known.Backup is not null || known.IsDamaged))
+            if (_entries.TryGetValue(path, out var known) && known.Modified == entry.Modified && IsSettled(known))
             {
                 return known;
             }
 
-            var backup = BackupReader.Describe(disk, path);
+            var backup = BackupReader.Describe(Files, path);
             var problem = backup.IsSuspect ? "it was written while the CORRUPT alarm was raised" : null;
             return entry with { Backup = backup, Problem = problem, IsDamaged = backup.IsSuspect };
         }
@@ -85,6 +91,13 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
         {
             return disk.FileExists(path) ? entry.Failed(failure) : null;
         }
+    }
+
+    /// <summary>Whether another read of an unchanged file would give the same metadata.</summary>
+    private bool IsSettled(Entry known)
+    {
+        var hasLostKey = known.Backup?.Key is { } key && !Keys.Has(key);
+        return !hasLostKey && (known.Backup is not null || known.IsDamaged);
     }
 
     /// <summary>A file with the name of a scheduled backup.</summary>
@@ -107,11 +120,17 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
         /// <summary>Whether this user may not read it.</summary>
         public bool IsDenied { get; init; }
 
+        /// <summary>The header of a file whose key is missing; null for any other file.</summary>
+        public EncryptionHeader? Locked { get; init; }
+
         /// <summary>The file name without the directory.</summary>
         public string FileName => System.IO.Path.GetFileName(Path);
 
         /// <summary>Whether it is a backup of this member, as far as that can be determined.</summary>
-        public bool BelongsTo(BackupOwner owner) => Backup is null ? owner.Owns(Name) : owner.Owns(Backup);
+        public bool BelongsTo(BackupOwner owner) => Backup is null ? owner.Owns(Name) || (Locked is not null && owner.Owns(Locked)) : owner.Owns(Backup);
+
+        /// <summary>Whether its name has a higher revision than a backup, or a later date if that backup has one.</summary>
+        public bool IsNamedAfter(StoredBackup backup) => Name.Revision > backup.Revision || (backup.Name.Taken != default && Name.Taken > backup.Name.Taken);
 
         /// <summary>Returns a copy of this entry that records a failed read.</summary>
         public Entry Failed(Exception failure) => this with
@@ -120,6 +139,7 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
             Problem = failure.Message,
             IsDamaged = failure is DamagedFileException,
             IsDenied = failure is UnauthorizedAccessException,
+            Locked = (failure as MissingKeyException)?.Header,
         };
     }
 }

@@ -9,8 +9,9 @@ namespace Kv.Actors.Backups;
 ///  kvactors-cdf818194e3a8c32-20261224T030000Z-1234.db.part   being written, or left by a crash
 ///  kvactors-48276a8f75b6a087-20261224T030000Z-1234-0b3c5d7e.db   of a single member, with the first digits of its log's id
 /// </code>
-/// The content is that of <c>etcdctl snapshot save</c>. Single members with the same URLs, such as the default ones, have the same
-/// cluster id; their logs tell them apart.
+/// The content is that of <c>etcdctl snapshot save</c>, plain or in an <see cref="EncryptedFile"/>. Both have the same names, so that a member that
+/// cannot decrypt still sees that the cluster has run. Single members with the same URLs, such as the default ones, have the same cluster id; their
+/// logs tell them apart.
 /// </remarks>
 /// <param name="Taken">When the backup started, in UTC and whole seconds.</param>
 /// <param name="Revision">The store's revision in it.</param>

@@ -8,6 +8,7 @@ namespace Kv.Actors.Backups;
 internal static class BackupGuard
 {
     /// <summary>Returns the name of the member's newest backup; null if it has none. A damaged file counts too: it shows that the cluster has run.</summary>
+    /// <remarks>It needs no key, so a missing or wrong one cannot lead to an empty start.</remarks>
     /// <param name="settings">The backup settings. The directory may be missing.</param>
     public static BackupFile? Find(IDisk disk, BackupSettings settings, BackupOwner owner)
     {
@@ -18,9 +19,10 @@ internal static class BackupGuard
 
         var catalog = new BackupCatalog(disk, settings.Directory);
         catalog.Refresh();
-        return BackupHistory.Of(catalog.Usable.Where(owner.Owns)) is [var history, ..]
-            ? history.Newest.Name
-            : catalog.Entries.Where(entry => entry.BelongsTo(owner)).MaxBy(static entry => entry.Name.Revision)?.Name;
+        var plain = BackupHistory.Of(catalog.Usable.Where(owner.Owns)).FirstOrDefault()?.Newest;
+        var own = catalog.Entries.Where(entry => entry.BelongsTo(owner));
+        var later = own.Where(entry => plain is null || (entry.Locked is not null && entry.IsNamedAfter(plain)));
+        return later.MaxBy(static entry => entry.Name.Revision)?.Name ?? plain?.Name;
     }
 
     /// <summary>Returns the reason to refuse a bootstrap, given the backup that <see cref="Find"/> has found.</summary>

@@ -1,3 +1,4 @@
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Persistence.Io;
@@ -16,7 +17,10 @@ public sealed record BackupListing(
     /// <summary>Lists a directory, and reads every backup in it in full.</summary>
     /// <exception cref="IOException">The directory is missing or cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">This user may not read the directory.</exception>
-    public static BackupListing Read(IDisk disk, string directory)
+    public static BackupListing Read(IDisk disk, string directory) => Read(disk, directory, BackupKeys.None);
+
+    /// <summary>Like <see cref="Read(IDisk, string)"/>, with the keys of the encrypted files.</summary>
+    internal static BackupListing Read(IDisk disk, string directory, BackupKeys backupKeys)
     {
         ArgumentNullException.ThrowIfNull(disk);
         ArgumentNullException.ThrowIfNull(directory);
@@ -25,7 +29,7 @@ public sealed record BackupListing(
             throw new DirectoryNotFoundException(disk.FileExists(directory) ? "it is a file, not a directory" : "it does not exist");
         }
 
-        var catalog = new BackupCatalog(disk, directory);
+        var catalog = new BackupCatalog(disk, directory) { Keys = backupKeys };
         catalog.Refresh();
         var keys = catalog.Usable.ToList().ToDictionary(static backup => backup.Path, backup => catalog.Verify(backup));
         catalog.Refresh();                                     // a running member may have deleted a file meanwhile
@@ -44,7 +48,10 @@ public sealed record BackupListing(
         }
 
         Item ItemOf(StoredBackup backup) => new(
-            backup.FileName, backup.Revision, backup.Name.Taken, backup.Bytes, keys[backup.Path]!.Value, [.. backup.Members.All], chosen.Contains(backup.Path));
+            backup.FileName, backup.Revision, backup.Name.Taken, backup.Bytes, keys[backup.Path]!.Value, [.. backup.Members.All], chosen.Contains(backup.Path))
+        {
+            EncryptionKey = backup.Key ?? BackupKeys.NoKey,
+        };
         return new BackupListing(
             [.. histories.Select(history => new Group(Describe(history.Newest.Name.Cluster, history.Lineage), [.. history.Backups.Select(ItemOf)]))],
             [.. catalog.Entries.Where(static entry => entry.Problem is not null).Select(static entry => (entry.FileName, entry.Problem!))],
@@ -83,5 +90,9 @@ public sealed record BackupListing(
     /// <param name="Keys">Number of live keys.</param>
     /// <param name="Members">The cluster's members at that time.</param>
     /// <param name="IsChosen">Whether a restore of its cluster from the directory would choose this file.</param>
-    public sealed record Item(string Name, long Revision, DateTimeOffset Taken, long Bytes, long Keys, IReadOnlyList<ClusterMember> Members, bool IsChosen);
+    public sealed record Item(string Name, long Revision, DateTimeOffset Taken, long Bytes, long Keys, IReadOnlyList<ClusterMember> Members, bool IsChosen)
+    {
+        /// <summary>Id of the key that encrypts the file; <see cref="BackupKeys.NoKey"/> for a plain file.</summary>
+        internal uint EncryptionKey { get; init; }
+    }
 }

@@ -10,11 +10,16 @@ internal sealed record BackupOwner(ClusterId Cluster, IReadOnlyList<string> Peer
 {
     private const string DefaultToken = "etcd-cluster";
 
+    /// <summary>A reader that is no member, and owns no backup.</summary>
+    public static BackupOwner Unknown { get; } = new(default, []);
+
     /// <summary>
     /// The member's cluster token. A new token is how an operator asks for a new cluster at the old URLs. The default token is ignored,
     /// because a member that was added later has no token in its flags.
     /// </summary>
     public string Token { get; init; } = DefaultToken;
+
+    private bool IgnoresToken => Token is DefaultToken or "";
 
     /// <summary>Describes the member that has these settings. Prefer this to the constructor, which leaves out the token.</summary>
     public static BackupOwner Of(KvSettings settings, ClusterId cluster) => new(cluster, [.. settings.AdvertisePeerUrls]) { Token = settings.ClusterToken };
@@ -25,5 +30,8 @@ internal sealed record BackupOwner(ClusterId Cluster, IReadOnlyList<string> Peer
     /// <summary>Whether a backup has the member's cluster id, or lists one of its peer URLs and was not made with another token.</summary>
     public bool Owns(StoredBackup backup) =>
         Owns(backup.Name)
-        || ((Token is DefaultToken or "" || Token == backup.Lineage.Token) && backup.Members.All.Any(member => member.PeerUrls.Intersect(PeerUrls).Any()));
+        || ((IgnoresToken || Token == backup.Lineage.Token) && backup.Members.All.Any(member => member.PeerUrls.Intersect(PeerUrls).Any()));
+
+    /// <summary>Whether a backup that cannot be decrypted lists one of the member's peer URLs, and was not made with another token.</summary>
+    public bool Owns(EncryptionHeader header) => (IgnoresToken || header.HasToken(Token)) && PeerUrls.Any(header.HasPeerUrl);
 }

@@ -14,9 +14,11 @@ internal static class BackupReader
 {
     /// <summary>Reads revision, lineage and members. Costs a few pages whatever the size of the file, and does not verify the checksum.</summary>
     /// <exception cref="DamagedFileException">The file is not such a database.</exception>
-    public static StoredBackup Describe(IDisk disk, string path)
+    /// <exception cref="MissingKeyException">The file needs another key.</exception>
+    public static StoredBackup Describe(BackupDisk disk, string path)
     {
         var file = disk.Open(path, DiskOpen.Read);
+        var encrypted = file as EncryptedFile;
         using var reader = new BoltReader(BoltSource.From(file));
         try
         {
@@ -25,7 +27,8 @@ internal static class BackupReader
             {
                 Name = BackupFile.TryParse(Path.GetFileName(path), out var name) ? name : default,
                 Index = metadata.ConsistentIndex,
-                Bytes = file.Length,
+                Bytes = encrypted?.StoredBytes ?? file.Length,
+                Key = encrypted?.Header.Key,
                 IsSuspect = metadata.Alarms.Any(static alarm => alarm.Alarm == AlarmType.Corrupt),
             };
         }
@@ -39,14 +42,10 @@ internal static class BackupReader
     /// <param name="pause">Called after each record; it may block to limit the load on the disk.</param>
     /// <returns>The number of records in all buckets, and of live keys.</returns>
     /// <exception cref="DamagedFileException">The file is damaged.</exception>
-    public static (long Records, long Keys) Verify(IDisk disk, string path, Action? pause = null)
+    /// <exception cref="MissingKeyException">The file needs another key.</exception>
+    public static (long Records, long Keys) Verify(BackupDisk disk, string path, Action? pause = null)
     {
-        using (var cached = disk.Open(path, DiskOpen.Read))
-        {
-            cached.DropCache();
-        }
-
-        if (!CheckpointFile.IsWhole(disk, path))
+        if (!IsWhole(disk, path))
         {
             throw new DamagedFileException(path, 0, "the SHA-256 at its end does not match its content");
         }
@@ -67,6 +66,18 @@ internal static class BackupReader
 
         file.DropCache();
         return (records, keys);
+    }
+
+    /// <summary>Reads the whole file from the disk, and checks its checksum.</summary>
+    /// <exception cref="IOException">The file cannot be opened, for example because it needs another key.</exception>
+    public static bool IsWhole(BackupDisk disk, string path)
+    {
+        using (var cached = disk.Open(path, DiskOpen.Read))
+        {
+            cached.DropCache();
+        }
+
+        return CheckpointFile.IsWhole(disk, path);
     }
 
     /// <summary>Finds the highest revision by bisection, because a cursor only moves forward.</summary>

@@ -21,6 +21,6 @@ internal sealed record BackupResult
     /// <summary>The histories of this cluster that the member does not descend from; null if the directory could not be read.</summary>
     public IReadOnlyList<BackupHistory>? Unrelated { get; init; }
 
-    /// <summary>The member's files that are known to be damaged; null if the directory could not be read.</summary>
+    /// <summary>The member's files that are known to be damaged, or need another key; null if the directory could not be read.</summary>
     public IReadOnlyList<BackupCatalog.Entry>? Damaged { get; init; }
 }

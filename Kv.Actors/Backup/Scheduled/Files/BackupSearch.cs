@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Io;
@@ -12,15 +13,17 @@ internal static class BackupSearch
     /// <param name="from">A file of any name, or a directory of scheduled backups.</param>
     /// <param name="owner">The member. If the directory has no backups of this member, it is still used provided that all its backups have the same cluster
     /// id.</param>
+    /// <param name="keys">The keys of encrypted files; null for none.</param>
     /// <returns>The backup, and the names of damaged files that may be newer.</returns>
-    /// <exception cref="InvalidDataException">There is no good backup, or the choice is ambiguous; the message says why.</exception>
-    public static (StoredBackup Backup, IReadOnlyList<string> Damaged) Find(IDisk disk, string from, BackupOwner owner)
+    /// <exception cref="InvalidDataException">There is no good backup, a key is missing, or the choice is ambiguous; the message says why.</exception>
+    public static (StoredBackup Backup, IReadOnlyList<string> Damaged) Find(IDisk disk, string from, BackupOwner owner, BackupKeys? keys = null)
     {
+        keys ??= BackupKeys.None;
         try
         {
             if (disk.FileExists(from))
             {
-                return (VerifyFile(disk, from), []);
+                return (VerifyFile(new BackupDisk(disk, keys), from), []);
             }
 
             if (!disk.DirectoryExists(from))
@@ -28,7 +31,7 @@ internal static class BackupSearch
                 throw new InvalidDataException($"there is no backup to restore: {from} does not exist");
             }
 
-            var catalog = new BackupCatalog(disk, from);
+            var catalog = new BackupCatalog(disk, from) { Keys = keys };
             catalog.Refresh();
             return Choose(catalog, owner);
         }
@@ -58,6 +61,7 @@ internal static class BackupSearch
         while (hasFoundDamage);
 
         RefuseDenied(Entries());
+        RefuseLocked(Entries().Where(entry => latest.TrueForAll(history => entry.IsNamedAfter(history.Newest))));
         if (latest.Count == 0)
         {
             throw new InvalidDataException(
@@ -82,31 +86,33 @@ internal static class BackupSearch
     /// </summary>
     /// <param name="directory">The directory of scheduled backups; if it is an empty string or does not exist, there are none.</param>
     /// <param name="backup">The backup that is about to be restored.</param>
+    /// <param name="keys">The keys of encrypted files; null for none.</param>
     /// <returns>Newest first.</returns>
-    /// <exception cref="InvalidDataException">This user may not read one of the member's backups.</exception>
-    public static IReadOnlyList<StoredBackup> NewerThan(IDisk disk, string directory, StoredBackup backup, BackupOwner owner)
+    /// <exception cref="InvalidDataException">This user may not read one of the member's backups, or one that may be later needs another key.</exception>
+    public static IReadOnlyList<StoredBackup> NewerThan(IDisk disk, string directory, StoredBackup backup, BackupOwner owner, BackupKeys? keys = null)
     {
         if (directory.Length == 0 || !disk.DirectoryExists(directory))
         {
             return [];
         }
 
-        var catalog = new BackupCatalog(disk, directory);
+        var catalog = new BackupCatalog(disk, directory) { Keys = keys ?? BackupKeys.None };
         catalog.Refresh();
         RefuseDenied(catalog.Entries.Where(entry => entry.BelongsTo(owner)));
+        RefuseLocked(catalog.Entries.Where(entry => entry.BelongsTo(owner) && entry.IsNamedAfter(backup)));
         var later = catalog.Usable.Where(other => owner.Owns(other) && IsLater(other, backup));
         var newestFirst = BackupHistory.Of(later).SelectMany(static history => history.Backups);
         return [.. newestFirst.Where(other => catalog.Verify(other) is not null)];
     }
 
-    private static StoredBackup VerifyFile(IDisk disk, string path)
+    private static StoredBackup VerifyFile(BackupDisk disk, string path)
     {
         if (CheckpointFile.IsManifest(path))
         {
             throw new InvalidDataException($"{path} cannot be restored: it is a checkpoint's manifest, which has no keys. Name a backup");
         }
 
-        if (!CheckpointFile.IsWhole(disk, path))
+        if (!BackupReader.IsWhole(disk, path))
         {
             throw new InvalidDataException(
                 $"{path} cannot be restored: it is damaged, or is not a file of \"etcdctl snapshot save\" (the SHA-256 at its end does not match). "
@@ -139,7 +145,7 @@ internal static class BackupSearch
             return true;
         }
 
-        return damaged.Name.Revision > chosen.Revision || damaged.Name.Taken > chosen.Name.Taken;
+        return damaged.IsNamedAfter(chosen);
     }
 
     private static List<BackupCatalog.Entry> Candidates(BackupCatalog catalog, BackupOwner owner)
@@ -175,6 +181,16 @@ internal static class BackupSearch
         if (entries.FirstOrDefault(static entry => entry.IsDenied) is { } denied)
         {
             throw new InvalidDataException($"this user may not read {denied.Path}, which may be the newest backup: change the owner of the file");
+        }
+    }
+
+    /// <summary>Nor is a file that needs another key.</summary>
+    private static void RefuseLocked(IEnumerable<BackupCatalog.Entry> entries)
+    {
+        if (entries.LastOrDefault(static entry => entry.Locked is not null) is { } locked)
+        {
+            throw new InvalidDataException(
+                $"{locked.Path} may be the newest backup, but {locked.Problem}. If the key is lost, move the files that need it out of the directory");
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
@@ -38,6 +39,9 @@ internal sealed class BackupWriter
         _parts = new PartialBackups(disk, _catalog.Directory, clock);
     }
 
+    /// <summary>The file with the encryption keys; empty for no encryption. It is read at each poll, so a new key needs no restart.</summary>
+    public string KeyFile { get; init; } = "";
+
     private DateTime Now => _clock.GetUtcNow().UtcDateTime;
 
     /// <summary>Polls the directory, and writes a backup if one is due and no other member is writing it.</summary>
@@ -53,6 +57,7 @@ internal sealed class BackupWriter
                 return result with { Failure = $"{_catalog.Directory} does not exist: mount or create it" };
             }
 
+            _catalog.Keys = BackupKeys.Read(_disk, KeyFile);
             _catalog.Refresh();
             var pace = new BackupPace(_clock, () => root().AppliedIndex);
             VerifyNewestIfDue(pace);
@@ -68,7 +73,7 @@ internal sealed class BackupWriter
                 return result;                                 // another member has finished a backup during this poll
             }
 
-            if (Obstacle(state, result.Newest, isLeader) is { } obstacle)
+            if ((Obstacle(state, result.Newest, isLeader) ?? WhyNotPlain()) is { } obstacle)
             {
                 return result with { Failure = obstacle };
             }
@@ -95,6 +100,16 @@ internal sealed class BackupWriter
         // A leader that is behind a backup has lost writes, because disks were rolled back. Its new writes need backups anyway.
         return !isLeader && newest?.Revision > state.Kv.CurrentRevision
             ? string.Create(CultureInfo.InvariantCulture, $"this member is at revision {state.Kv.CurrentRevision}, behind the backup {newest.FileName}")
+            : null;
+    }
+
+    /// <summary>A member that was not given the key file must not put the same data beside the encrypted backups of the others.</summary>
+    /// <returns>Why this member writes nothing; null if it may write.</returns>
+    private string? WhyNotPlain()
+    {
+        var encrypted = _catalog.Entries.LastOrDefault(entry => entry.Locked is not null && IsOwnName(entry.Name));
+        return KeyFile.Length == 0 && encrypted is not null
+            ? $"this member writes no plain backup, because the cluster's backups in {_catalog.Directory} are encrypted: give it the same --backup-key-file"
             : null;
     }
 
@@ -126,7 +141,7 @@ internal sealed class BackupWriter
     /// <summary>Finds the newest good backups and reports them to the schedule. Each file that the result relies on is verified once.</summary>
     private BackupResult Inspect(StoreRoot state, bool isLeader, BackupPace pace)
     {
-        var damaged = _catalog.Entries.Where(entry => entry.IsDamaged && entry.BelongsTo(_owner)).ToList();
+        var damaged = _catalog.Entries.Where(entry => (entry.IsDamaged || entry.Locked is not null) && entry.BelongsTo(_owner)).ToList();
         bool IsGood(StoredBackup backup) => _catalog.Verify(backup, pace.Pause) is not null;
         while (true)
         {
@@ -134,11 +149,11 @@ internal sealed class BackupWriter
             var own = survey.Own.Where(backup => backup.Lineage.Id == state.Lineage.Id).ToList();
             var ahead = own.FindAll(backup => backup.Revision > state.Kv.CurrentRevision);
             var reached = own[ahead.Count..];
-            var latest = ahead.Take(isLeader ? 0 : 1).Concat(LatestOf(reached)).ToList();
+            var latest = ahead.Take(isLeader ? 0 : 1).Concat(LatestOf(reached.FindAll(MeetsSchedule))).ToList();
             List<BackupHistory> unrelated = [.. survey.Unrelated, .. BackupHistory.Of(isLeader ? ahead : [])];
             if (latest.TrueForAll(IsGood) && unrelated.TrueForAll(history => IsGood(history.Newest)))
             {
-                _schedule.Observe(isLeader ? reached : own, latest);
+                _schedule.Observe((isLeader ? reached : own).FindAll(MeetsSchedule), latest.Where(MeetsSchedule));
                 if (latest is [var newest, ..] && newest.Path != _verified?.Path)
                 {
                     _verified = (newest.Path, _clock.GetTimestamp());
@@ -148,6 +163,9 @@ internal sealed class BackupWriter
             }
         }
     }
+
+    /// <summary>A member that encrypts does not count plain backups. Otherwise a leader without the key would write all backups, unnoticed.</summary>
+    private bool MeetsSchedule(StoredBackup backup) => backup.Key is not null || _catalog.Keys.Current == BackupKeys.NoKey;
 
     /// <summary>
     /// Returns a backup of the latest state. If there are several, as in an idle cluster, returns the last one that is not dated in the future.
@@ -169,12 +187,14 @@ internal sealed class BackupWriter
             return null;
         }
 
+        var cluster = new BackupOwner(_owner.Cluster, [.. state.Members.All.SelectMany(static member => member.PeerUrls)]) { Token = state.Lineage.Token };
+        var files = new BackupDisk(_disk, _catalog.Keys) { Cluster = cluster };
         var isCreated = false;
         try
         {
             var records = 0L;
             CheckpointFile.WriteDatabase(
-                _disk,
+                files,
                 part,
                 writer =>
                 {
@@ -187,7 +207,7 @@ internal sealed class BackupWriter
                     file.Sync();
                     pace.Pause();
                 });
-            var (found, keys) = BackupReader.Verify(_disk, part, pace.Pause);
+            var (found, keys) = BackupReader.Verify(files, part, pace.Pause);
             if (found != records)
             {
                 throw new DamagedFileException(part, 0, string.Create(CultureInfo.InvariantCulture, $"it holds {found} of {records} records"));

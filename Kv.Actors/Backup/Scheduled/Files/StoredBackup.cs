@@ -26,6 +26,9 @@ internal sealed record StoredBackup(string Path, long Revision, Lineage Lineage,
     /// <summary>Size of the file.</summary>
     public long Bytes { get; init; }
 
+    /// <summary>Id of the key that encrypts the file; null for a plain file.</summary>
+    public uint? Key { get; init; }
+
     /// <summary>Whether it was written while the CORRUPT alarm was raised, as release 0.1.0 did.</summary>
     public bool IsSuspect { get; init; }
 

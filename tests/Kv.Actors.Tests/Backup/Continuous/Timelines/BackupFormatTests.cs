@@ -36,8 +36,8 @@ public class BackupFormatTests
         var (keys, whole) = (isEncrypted ? _keys : BackupKeys.None, new byte[ObjectEnvelope.Overhead + 5]);
         "hello"u8.CopyTo(whole.AsSpan(ObjectEnvelope.HeaderBytes));
         ObjectEnvelope.Seal("name", whole, keys);
-        Assert.Equal("hello"u8.ToArray(), ObjectEnvelope.Open("name", [.. whole], keys).ToArray());
-        Assert.Throws<InvalidDataException>(() => ObjectEnvelope.Open("other", [.. whole], keys));
+        Assert.Equal("hello"u8.ToArray(), ObjectEnvelope.Open("name", whole.ToArray(), keys).ToArray());
+        Assert.Throws<InvalidDataException>(() => ObjectEnvelope.Open("other", whole.ToArray(), keys));
         for (var bit = 0; bit < 8 * whole.Length; bit++)
         {
             byte[] flipped = [.. whole];

@@ -78,7 +78,7 @@ internal sealed class BackupBench
         {
             (_bench, Lineage) = (bench, lineage);
             _members = MemberSet.Empty.With(new ClusterMember(new NodeId(1), "a", [.. owner.PeerUrls], [], false));
-            _createWriter = () => new BackupWriter(bench.Disk, settings, owner, this, log);
+            _createWriter = () => new BackupWriter(bench.Disk, settings, owner, this, log) { KeyFile = KeyFile };
             _writer = _createWriter();
         }
 
@@ -88,6 +88,9 @@ internal sealed class BackupBench
 
         /// <summary>The offset of the wall clock. The monotonic clock is not affected.</summary>
         public TimeSpan ClockError { get; set; }
+
+        /// <summary>Takes effect at the next <see cref="Restart"/>.</summary>
+        public string KeyFile { get; set; } = "";
 
         public bool HasAlarm { get; set; }
 

@@ -1,4 +1,5 @@
 using Kv.Actors.Backups;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Settings;
@@ -22,7 +23,8 @@ public sealed class BackupSearchTests
             Action[] changes = [() => member.Put(random.Next(200)), () => member.Delete($"k{random.Next(10)}"), member.Compact];
             changes[random.Next(3)]();
             var (backup, state) = (member.Days(1, isIdle: true), member.Machine.Root.Kv);
-            Assert.Equal((state.CurrentRevision, state.Stats.Keys), (backup.Revision, BackupReader.Verify(_bench.Disk, backup.Path).Keys));
+            var files = new BackupDisk(_bench.Disk, BackupKeys.None);
+            Assert.Equal((state.CurrentRevision, state.Stats.Keys), (backup.Revision, BackupReader.Verify(files, backup.Path).Keys));
         }
     }
 

@@ -81,6 +81,9 @@ internal sealed class BackupKeys
     /// <exception cref="InvalidDataException">The file does not have it; the message continues a sentence about an object.</exception>
     public byte[] Find(uint id) => _keys.Find(known => known.Id == id).Key ?? throw new InvalidDataException(WhyMissing(id));
 
+    /// <summary>Returns one of these keys alone.</summary>
+    public BackupKeys Only(uint id) => new(_path, [(id, Find(id))]);
+
     /// <summary>Says why an object with a key that the file does not have cannot be read, in a sentence that begins with "it".</summary>
     public string WhyMissing(uint id) => id switch
     {

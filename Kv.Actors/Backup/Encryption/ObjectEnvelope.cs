@@ -5,7 +5,7 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.ContinuousBackups;
 
-/// <summary>The frame of every object in a continuous backup: it detects damage and optionally encrypts.</summary>
+/// <summary>The frame of each object of a continuous backup, and of each chunk of an encrypted scheduled one: it detects damage and can encrypt.</summary>
 /// <remarks><code>
 ///  offset  size  field
 ///       0     8  "kvbak" 0 0 1, the last byte is the version
@@ -48,29 +48,29 @@ internal static class ObjectEnvelope
     /// <summary>Verifies an object, and decrypts it in place.</summary>
     /// <returns>The payload.</returns>
     /// <exception cref="InvalidDataException">It cannot be used; the message continues a sentence about the object.</exception>
-    public static ReadOnlyMemory<byte> Open(string name, byte[] whole, BackupKeys keys)
+    public static ReadOnlyMemory<byte> Open(string name, Memory<byte> whole, BackupKeys keys)
     {
         const string Altered = "it is truncated or altered";
-        if (whole.Length < Overhead || !whole.AsSpan().StartsWith(Magic))
+        if (whole.Length < Overhead || !whole.Span.StartsWith(Magic))
         {
             throw new InvalidDataException(
-                whole.Length >= Overhead && whole.AsSpan().StartsWith(Magic[..^1]) ? "it is damaged, or a later release has written it" : Altered);
+                whole.Length >= Overhead && whole.Span.StartsWith(Magic[..^1]) ? "it is damaged, or a later release has written it" : Altered);
         }
 
-        var header = whole.AsSpan(0, HeaderBytes);
-        var payload = whole.AsMemory(HeaderBytes..^TagBytes);
+        var header = whole.Span[..HeaderBytes];
+        var payload = whole[HeaderBytes..^TagBytes];
         var key = keys.Find(BinaryPrimitives.ReadUInt32BigEndian(header[KeyOffset..]));
         if (key.Length == 0)
         {
             Span<byte> expected = stackalloc byte[TagBytes];
             WriteChecksum(Associated(name, header), payload.Span, expected);
-            return expected.SequenceEqual(whole.AsSpan(^TagBytes..)) ? payload : throw new InvalidDataException($"{Altered}: its checksum does not match");
+            return expected.SequenceEqual(whole.Span[^TagBytes..]) ? payload : throw new InvalidDataException($"{Altered}: its checksum does not match");
         }
 
         try
         {
             using var cipher = new AesGcm(key, TagBytes);
-            cipher.Decrypt(header[NonceOffset..], payload.Span, whole.AsSpan(^TagBytes..), payload.Span, Associated(name, header));
+            cipher.Decrypt(header[NonceOffset..], payload.Span, whole.Span[^TagBytes..], payload.Span, Associated(name, header));
             return payload;
         }
         catch (AuthenticationTagMismatchException mismatch)
