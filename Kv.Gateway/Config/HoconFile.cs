@@ -138,8 +138,7 @@ public static class HoconFile
     }
 
     /// <summary>Whether a key is valid. Those of a dispatcher are Akka's and depend on its type, so they are not checked.</summary>
-    private static bool IsKnown(string key) =>
-        _known.Value.Contains(key) || key == ZooKeeperSettings.RequireUserKey || key.Contains("dispatcher.", StringComparison.Ordinal);
+    private static bool IsKnown(string key) => _known.Value.Contains(key) || key.Contains("dispatcher.", StringComparison.Ordinal);
 
     private static bool IsOfFlag(string key) => EtcdFlags.All.Any(flag => flag.HoconKey == key);
 

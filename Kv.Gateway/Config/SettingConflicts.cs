@@ -103,7 +103,7 @@ internal static class SettingConflicts
 
     private static IEnumerable<string> OfZooKeeperLogins(GivenSettings settings, List<string> changed, bool hasCertificates)
     {
-        string[] keys = ["kv.zookeeper.require-authentication", ZooKeeperSettings.RequireUserKey];
+        string[] keys = ["kv.zookeeper.require-authentication", "kv.zookeeper.require-user"];
         var requiresLogin = keys.Any(key => settings.File.Switch(key) == true);
         var hasLogins = hasCertificates || changed.Contains("kv.zookeeper.sasl-users") || changed.Contains("kv.zookeeper.super-digest");
         if (requiresLogin && !hasLogins)

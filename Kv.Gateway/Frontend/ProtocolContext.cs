@@ -35,7 +35,7 @@ internal sealed class ProtocolContext : IDisposable
         if (options.Audit is { } audit)
         {
             var (file, authors) = (AuditLog.Open(audit, metrics, log), new ChangeAuthors());      // opened at once, so that a member cannot start without it
-            (_auditLog, Authors, Audit) = (file, authors, new(() => new AuditTrail(file, authors, node(), Authorizer, Clock, ErrorMap.Text)));
+            (_auditLog, Authors, Audit) = (file, authors, new(() => new AuditTrail(file, authors, node(), Authorizer.FindUser, Clock, ErrorMap.Text)));
         }
     }
 

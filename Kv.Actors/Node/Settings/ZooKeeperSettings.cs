@@ -10,9 +10,6 @@ internal sealed record ZooKeeperSettings
 {
     public const string MaxWatchBytesKey = "kv.zookeeper.max-watch-bytes";
 
-    /// <summary>Files of 0.5.0 may have this key. <c>on</c> counts as <c>require-authentication = on</c>.</summary>
-    public const string RequireUserKey = "kv.zookeeper.require-user";
-
     /// <summary>The room that a log entry needs beside a request, for the caller's ids.</summary>
     public const int EntryOverheadBytes = 2 * Identities.MaxBytes;
 
@@ -78,7 +75,7 @@ internal sealed record ZooKeeperSettings
                 ? digest
                 : throw new ConfigurationException("kv.zookeeper.super-digest must be empty, or NAME: followed by the Base64 of the SHA-1 of NAME:PASSWORD"),
             SaslUsers = ReadUsers(Strings(config, "kv.zookeeper.sasl-users")),
-            RequiresAuthentication = (config.HasPath(RequireUserKey) && Switch(config, RequireUserKey)) || ReadRequiresAuthentication(config),
+            RequiresAuthentication = Switch(config, "kv.zookeeper.require-user") || ReadRequiresAuthentication(config),
             Words = [.. Strings(config, "kv.zookeeper.four-letter-words").SelectMany(static word => ReadWord(word))],
         };
     }

@@ -1,11 +1,9 @@
 using System.Net;
 using System.Text.Json;
 using Grpc.Core;
-using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Tls;
 
@@ -15,8 +13,7 @@ namespace Kv.Gateway.Audit;
 internal sealed class AuditTrail
 {
     private readonly AuditLog _log;
-    private readonly KvNode _node;
-    private readonly RequestAuthorizer _authorizer;
+    private readonly Func<ServerCallContext, string?> _userOf;
     private readonly TimeProvider _clock;
     private readonly Func<KvError, string> _errorText;
 
@@ -24,12 +21,13 @@ internal sealed class AuditTrail
     /// <param name="log">Takes the lines.</param>
     /// <param name="authors">Takes the author of each revision.</param>
     /// <param name="node">The member.</param>
-    /// <param name="authorizer">Finds the user of a call.</param>
+    /// <param name="userOf">Returns the authenticated user of a call; null if there is none, as while auth is off.</param>
     /// <param name="clock">Timestamps the lines.</param>
     /// <param name="errorText">Returns the text that clients get for an error.</param>
-    public AuditTrail(AuditLog log, ChangeAuthors authors, KvNode node, RequestAuthorizer authorizer, TimeProvider clock, Func<KvError, string> errorText)
+    public AuditTrail(
+        AuditLog log, ChangeAuthors authors, KvNode node, Func<ServerCallContext, string?> userOf, TimeProvider clock, Func<KvError, string> errorText)
     {
-        (_log, _node, _authorizer, _clock, _errorText) = (log, node, authorizer, clock, errorText);
+        (_log, _userOf, _clock, _errorText) = (log, userOf, clock, errorText);
         node.ProposalObserver = new ProposalRecorder(() => node.PublishedState.Current.Kv, authors, errorText);
     }
 
@@ -78,8 +76,8 @@ internal sealed class AuditTrail
         where TResponse : class
     {
         // The user is looked up before the call, which may disable auth or outlast the token, and else again later, because the call may enable auth.
-        var user = UserOf(context);
-        var scope = new AuditScope(FromOf(context), () => (user ??= UserOf(context)) ?? context.CertificateName() ?? "").Enter();
+        var user = _userOf(context);
+        var scope = new AuditScope(FromOf(context), () => (user ??= _userOf(context)) ?? context.CertificateName() ?? "").Enter();
         try
         {
             var response = await handler(request, context).ConfigureAwait(false);
@@ -117,10 +115,6 @@ internal sealed class AuditTrail
             throw;
         }
     }
-
-    /// <summary>Returns the authenticated user; null if there is none, as while auth is off.</summary>
-    private string? UserOf(ServerCallContext context) =>
-        _authorizer.FindCaller(context, _node.PublishedState.Current.Auth) is { Ok: true, Value: AuthCaller { User: { Length: > 0 } user } } ? user : null;
 
     /// <summary>Returns the client's address without gRPC's scheme: <c>10.0.0.7:41234</c>.</summary>
     private static string FromOf(ServerCallContext context) =>

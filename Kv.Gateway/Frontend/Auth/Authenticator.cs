@@ -100,7 +100,7 @@ internal sealed class Authenticator
     }
 
     /// <summary>Finds the user of an HTTP request and its permissions, and tells the audit log. While auth is off, any credentials pass.</summary>
-    /// <returns>The errors are those of <see cref="Identify"/> and <see cref="Principal"/>, and <see cref="KvError.AuthFailed"/> for a wrong password.</returns>
+    /// <returns>An error of <see cref="Identify"/> or <see cref="Principal"/>, or <see cref="KvError.AuthFailed"/> for a wrong password.</returns>
     public async ValueTask<Outcome<Principal>> FindAsync(Credentials credentials, StoreRoot root, HttpContext http)
     {
         if (!root.Auth.IsEnabled)

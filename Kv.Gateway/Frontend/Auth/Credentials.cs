@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Auth;
 
-/// <summary>What a client presents to say who it is: at most one of a token, a password and a certificate. <see cref="Authenticator"/> checks it.</summary>
+/// <summary>A client's proof of its name: at most one of a token, a password and a certificate. <see cref="Authenticator"/> checks it.</summary>
 internal readonly struct Credentials
 {
     private const string TokenHeader = "token", AuthorizationHeader = "authorization", GatewayHeader = "grpcgateway-accept", Bearer = "Bearer ";

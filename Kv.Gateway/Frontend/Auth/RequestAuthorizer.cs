@@ -60,11 +60,10 @@ public sealed class RequestAuthorizer
     }
 
     /// <summary>Finds a call's user for display in the web UI; null when auth is off or the user is unknown.</summary>
-    internal string? FindUser(ICallClient client)
-    {
-        var state = _node.PublishedState.Current.Auth;
-        return state.IsEnabled && _authenticator.Identify(Credentials.Of(client), state).Value is { User: { Length: > 0 } user } ? user : null;
-    }
+    internal string? FindUser(ICallClient client) => _node.PublishedState.Current.Auth.IsEnabled ? NameOf(Credentials.Of(client)) : null;
+
+    /// <summary>Does the same for the audit log.</summary>
+    internal string? FindUser(ServerCallContext context) => _node.PublishedState.Current.Auth.IsEnabled ? NameOf(Credentials.Of(context)) : null;
 
     /// <summary>Finds a call's user, and counts its connection for the user's tenant; empty if there is no valid user.</summary>
     internal string NoteUser(ServerCallContext context, StoreRoot root)
@@ -214,6 +213,9 @@ public sealed class RequestAuthorizer
             asked = caller.Revision;
         }
     }
+
+    private string? NameOf(in Credentials credentials) =>
+        _authenticator.Identify(credentials, _node.PublishedState.Current.Auth).Value is { User: { Length: > 0 } user } ? user : null;
 
     private Requester RequesterOf(ServerCallContext context, StoreRoot root) => new(RequesterKind.Client, NoteUser(context, root), context, GrpcCalls.Reader);
 

@@ -7,7 +7,6 @@ using Kv.Actors.Model;
 using Kv.Actors.Undo;
 using Kv.Gateway.Audit;
 using Kv.Gateway.CommandEndpoints;
-using Kv.Gateway.Grpc;
 
 namespace Kv.Gateway.Undo;
 

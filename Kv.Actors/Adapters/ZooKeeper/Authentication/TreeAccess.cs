@@ -5,7 +5,7 @@ using Kv.Actors.ZooKeeperTree;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Authentication;
 
-/// <summary>What a connection may do in one state of the users and tenants. ACLs apply in addition. Immutable.</summary>
+/// <summary>The permissions of a connection in one state of the users and tenants. ACLs apply in addition. Immutable.</summary>
 /// <remarks><code>
 ///  auth   client                       may use
 ///  off    any                          the whole tree; with kv.zookeeper.require-authentication only after a login

@@ -34,7 +34,7 @@ internal sealed partial class ClientConnection
     /// <inheritdoc/>
     public bool MayRead(string path) => Access.Allows(path);
 
-    /// <summary>What the client may do in this member's newest state, which no reply or notification is ahead of.</summary>
+    /// <summary>The client's permissions in this member's newest state, which no reply or notification is ahead of.</summary>
     private TreeAccess Access => _access is { } known && known.IsOf(_services.Store.LocalState) ? known : UpdateAccess();
 
     private Requester Requester => new(RequesterKind.AdapterClient, User, this, _connections);
