@@ -41,12 +41,16 @@ internal sealed class MappedGateway : IClientGateway
         var endpoints = application.MapGroup("");
 
         // The application may have its own gRPC health service.
-        var services = EtcdProtocol.Descriptors().Select(static service =>
-            new ClientRoute($"/{service.FullName}/{{method}}", IsReplaceable: service.FullName.StartsWith("grpc.", StringComparison.Ordinal)));
-        Map(endpoints, services, Protocols.Etcd.AspNetCore.Use(TextResponses.NotFound, Protocols.Context.Memory));
-        foreach (var protocol in Protocols.All)
+        var grpc = Guard(Protocols.Etcd.AspNetCore.Use(TextResponses.NotFound, Protocols.Context.Memory));
+        foreach (var service in EtcdProtocol.Descriptors())
         {
-            Map(endpoints, protocol.Routes, TextResponses.AnswerOptions(protocol.Use(TextResponses.NotFound)));
+            Map(endpoints, $"/{service.FullName}/{{method}}", grpc, isReplaceable: service.FullName.StartsWith("grpc.", StringComparison.Ordinal));
+        }
+
+        var pages = Guard(Protocols.CreatePipeline());
+        foreach (var route in Protocols.Routes)
+        {
+            Map(endpoints, route.Template, pages, route.IsReplaceable);
         }
 
         return endpoints;
@@ -61,18 +65,16 @@ internal sealed class MappedGateway : IClientGateway
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => Protocols.DisposeAsync();
 
-    private void Map(RouteGroupBuilder endpoints, IEnumerable<ClientRoute> routes, RequestDelegate serve)
+    private static void Map(RouteGroupBuilder endpoints, string template, RequestDelegate serve, bool isReplaceable)
     {
-        var guarded = Protocols.Context.Browsers.Use(WhileRunning(serve));
-        foreach (var route in routes)
+        var endpoint = endpoints.Map(template, serve);
+        if (isReplaceable)
         {
-            var endpoint = endpoints.Map(route.Pattern, guarded);
-            if (route.IsReplaceable)
-            {
-                endpoint.WithOrder(1);
-            }
+            endpoint.WithOrder(1);
         }
     }
+
+    private RequestDelegate Guard(RequestDelegate serve) => Protocols.Context.Browsers.Use(WhileRunning(serve));
 
     /// <summary>Refuses requests unless the member runs, and adds the features that the member's own listeners would set.</summary>
     private RequestDelegate WhileRunning(RequestDelegate serve) => http =>

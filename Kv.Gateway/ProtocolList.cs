@@ -22,8 +22,6 @@ internal sealed class ProtocolList : IAsyncDisposable
     {
         Context = context;
         Etcd = new EtcdProtocol(context);
-
-        // A request on the client port passes the protocols from last to first. The status pages answer every path that is left.
         _all = [new StatusProtocol(context)];
         if (context.Options.EnableV2)
         {
@@ -34,13 +32,13 @@ internal sealed class ProtocolList : IAsyncDisposable
             _all.Add(new DisabledV2Protocol(context));
         }
 
-        var json = Etcd.Json(TextResponses.NotFound, takesCertificates: true);
+        var json = Etcd.Json(takesCertificates: true);
         var undo = new UndoProtocol(context, json.Handle);
         var diagnosis = new DiagnosisProtocol(context, Etcd);
         _all.AddRange([Etcd, undo, new TenantProtocol(context), diagnosis]);
         if (context.Options.EnableUi)
         {
-            _all.Add(new UiProtocol(context, diagnosis, undo.UseWithBrowsers(json.Handle), new ConsulInventory(), new ZooKeeperNodeTree()));
+            _all.Add(new UiProtocol(context, diagnosis, RouteTable.Serve(undo.Calls, others: json.Handle), new ConsulInventory(), new ZooKeeperNodeTree()));
         }
 
         if (context.Options.Consul is { } consul)
@@ -52,6 +50,8 @@ internal sealed class ProtocolList : IAsyncDisposable
         {
             _all.AddRange([new ZooKeeperProtocol(context, zooKeeper), new ImportProtocol(context)]);
         }
+
+        Routes = [.. _all.SelectMany(static protocol => protocol.Routes)];
     }
 
     public ProtocolContext Context { get; }
@@ -64,17 +64,11 @@ internal sealed class ProtocolList : IAsyncDisposable
     /// <summary>The listeners of all protocols, without the client port.</summary>
     public IEnumerable<Listener> Listeners => _all.SelectMany(static protocol => protocol.Listeners);
 
-    /// <summary>Creates the pipeline for the client port's requests other than gRPC calls.</summary>
-    public RequestDelegate CreatePipeline()
-    {
-        RequestDelegate pipeline = TextResponses.NotFound;
-        foreach (var protocol in _all)
-        {
-            pipeline = protocol.Use(pipeline);
-        }
+    /// <summary>The routes of all protocols on the client port, without the gRPC methods.</summary>
+    public IReadOnlyList<HttpRoute> Routes { get; }
 
-        return TextResponses.AnswerOptions(pipeline);
-    }
+    /// <summary>Creates the pipeline for the client port's requests other than gRPC calls.</summary>
+    public RequestDelegate CreatePipeline() => TextResponses.AnswerOptions(RouteTable.Serve(Routes));
 
     /// <summary>Starts the protocols before and after the listeners open.</summary>
     /// <param name="listen">Opens the listeners.</param>

@@ -1,5 +1,6 @@
 using Kv.Gateway.CommandEndpoints;
 using Kv.Gateway.Diagnosis.Findings;
+using Kv.Gateway.Http;
 using Kv.Gateway.Logging;
 using Kv.Gateway.Protos.Kvactorspb;
 
@@ -33,14 +34,7 @@ internal sealed class DiagnosisProtocol : IProtocol
     public ClusterDiagnosis Cluster { get; }
 
     /// <inheritdoc/>
-    public IEnumerable<ClientRoute> Routes => [new(StatusWire.Path)];
-
-    /// <inheritdoc/>
-    public RequestDelegate Use(RequestDelegate next)
-    {
-        var serve = CommandHttp.Guard(new StatusEndpoint(_context, Reports, Cluster).AnswerAsync);
-        return http => http.Request.Path.Value == StatusWire.Path ? serve(http) : next(http);
-    }
+    public IEnumerable<HttpRoute> Routes => [CommandHttp.Route(StatusWire.Path, new StatusEndpoint(_context, Reports, Cluster).AnswerAsync)];
 
     /// <inheritdoc/>
     public void OnNodeStarted()

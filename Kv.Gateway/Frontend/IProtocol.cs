@@ -1,3 +1,4 @@
+using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 
 namespace Kv.Gateway;
@@ -6,7 +7,7 @@ namespace Kv.Gateway;
 /// <remarks>
 /// A protocol is created while the node is still starting, so its constructor must not use the node. The host then calls, in this order:
 /// <code>
-///  Listeners, Routes, Use   while it builds the server
+///  Listeners, Routes        while it builds the server
 ///  OnNodeStarted            the node runs; it may have no leader yet, and the listeners are closed
 ///  StartAsync               the listeners are open
 ///  LogServing               the service reports that it is ready
@@ -19,12 +20,8 @@ internal interface IProtocol : IAsyncDisposable
     /// <summary>The protocol's own HTTP and TCP listeners. The host binds them and handles TLS. A UDP socket is opened in <see cref="StartAsync"/>.</summary>
     IEnumerable<Listener> Listeners => [];
 
-    /// <summary>The paths that <see cref="Use"/> serves. Only an application that maps the member into its own web server needs them.</summary>
-    IEnumerable<ClientRoute> Routes => [];
-
-    /// <summary>Returns the middleware for HTTP requests on the client port.</summary>
-    /// <param name="next">Serves the requests that are not for this protocol.</param>
-    RequestDelegate Use(RequestDelegate next) => next;
+    /// <summary>The protocol's HTTP routes on the client port. The host reads them once.</summary>
+    IEnumerable<HttpRoute> Routes => [];
 
     /// <summary>Starts background work that needs neither a leader nor a listener.</summary>
     void OnNodeStarted()

@@ -3,7 +3,7 @@ using Kv.Gateway.Diagnosis;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Routes the web UI's requests under <c>/ui/api/</c>. The README of this folder describes each endpoint.</summary>
+/// <summary>The web UI's endpoints under <c>/ui/api/</c>. The README of this folder describes each endpoint.</summary>
 internal sealed class UiApi
 {
     private readonly UiSetup _setup;
@@ -32,41 +32,31 @@ internal sealed class UiApi
         _services.DropIfIdle();
     }
 
-    /// <summary>Handles a request.</summary>
-    /// <param name="name">Name of the endpoint.</param>
-    /// <exception cref="RpcException">The request is refused.</exception>
-    public Task AnswerAsync(HttpContext http, string name)
-    {
-        if (!HttpMethods.IsGet(http.Request.Method))
-        {
-            throw new RpcException(new Status(StatusCode.Unimplemented, "this endpoint needs GET"));
-        }
-
+    /// <summary>Lists the endpoints by name. They throw <see cref="RpcException"/> to refuse a request.</summary>
+    public IEnumerable<(string Name, RequestDelegate Serve)> Endpoints() =>
+    [
         // The status of the cluster takes no turn: it is needed most under overload, and each open page polls it.
-        return name switch
-        {
-            "overview" => _cluster.OverviewAsync(http),
-            "figures" => _cluster.FiguresAsync(http),
-            "usage" => _cluster.UsageAsync(http),
-            "tenants" => _tenants.ListAsync(http),
-            _ => UiRead.RunAsync(http, _setup, ReaderOf(name)),
-        };
-    }
+        ("overview", Get(_cluster.OverviewAsync)),
+        ("figures", Get(_cluster.FiguresAsync)),
+        ("usage", Get(_cluster.UsageAsync)),
+        ("tenants", Get(_tenants.ListAsync)),
+        ("tree", Read(_keys.TreeAsync)),
+        ("key", Read(_keys.KeyAsync)),
+        ("history", Read(_keys.HistoryAsync)),
+        ("search", Read(_search.SearchAsync)),
+        ("revision", Read(_keys.RevisionAsync)),
+        ("services", Read(_services.ServicesAsync)),
+        ("instances", Read(_services.InstancesAsync)),
+        ("leases", Read(_leases.LeasesAsync)),
+        ("locks", Read(_leases.LocksAsync)),
+        ("node", Read(_nodes.NodeAsync)),
+        ("children", Read(_nodes.ChildrenAsync)),
+        ("sessions", Read(_nodes.SessionsAsync)),
+    ];
 
-    private Func<HttpContext, Task> ReaderOf(string name) => name switch
-    {
-        "tree" => _keys.TreeAsync,
-        "key" => _keys.KeyAsync,
-        "history" => _keys.HistoryAsync,
-        "search" => _search.SearchAsync,
-        "revision" => _keys.RevisionAsync,
-        "services" => _services.ServicesAsync,
-        "instances" => _services.InstancesAsync,
-        "leases" => _leases.LeasesAsync,
-        "locks" => _leases.LocksAsync,
-        "node" => _nodes.NodeAsync,
-        "children" => _nodes.ChildrenAsync,
-        "sessions" => _nodes.SessionsAsync,
-        _ => throw new RpcException(new Status(StatusCode.NotFound, $"unknown endpoint {name}")),
-    };
+    private static RequestDelegate Get(RequestDelegate serve) => http =>
+        HttpMethods.IsGet(http.Request.Method) ? serve(http) : throw new RpcException(new Status(StatusCode.Unimplemented, "this endpoint needs GET"));
+
+    /// <summary>A GET that reads stored data in its tenant's turn.</summary>
+    private RequestDelegate Read(Func<HttpContext, Task> read) => Get(http => UiRead.RunAsync(http, _setup, read));
 }

@@ -35,6 +35,14 @@ internal sealed class UiPages : IAsyncDisposable
         _api = new UiApi(setup, setup.Reports);
     }
 
+    public IEnumerable<HttpRoute> Routes =>
+    [
+        Route(Root + "**", FileAsync),
+        .. _api.Endpoints().Select(static endpoint => Call(Api + endpoint.Name, endpoint.Serve)),
+        Call(Api + "**", RefuseUnknownAsync),
+        Call(Calls + "**", http => CallAsync(http, http.Request.Path.Value![(Root.Length - 1)..])),
+    ];
+
     /// <summary>Starts freeing the indexes that no user needs.</summary>
     public void Start() => _cleanup ??= _setup.Clock.CreateTimer(_ => _api.DropIdleIndexes(), null, _cleanupInterval, _cleanupInterval);
 
@@ -47,14 +55,22 @@ internal sealed class UiPages : IAsyncDisposable
         }
     }
 
-    /// <summary>The middleware.</summary>
-    /// <param name="next">Serves all other paths.</param>
-    public RequestDelegate Use(RequestDelegate next) => http =>
-        http.Request.Path.Value is { } path && path.StartsWith("/ui", StringComparison.Ordinal) && (path.Length == 3 || path[3] == '/')
-            ? AnswerAsync(http, path)
-            : next(http);
+    private static HttpRoute Route(string path, RequestDelegate serve) => new(path, http => serve(WithPolicies(http)), IsReplaceable: true);
 
-    private Task AnswerAsync(HttpContext http, string path)
+    /// <summary>Returns the route of a call that only the web UI may make.</summary>
+    private static HttpRoute Call(string path, RequestDelegate serve) => Route(path, http =>
+    {
+        http.Response.Headers.CacheControl = "no-store";
+        if (http.Request.Headers[BrowserHeaders.WebUi] != "1")
+        {
+            const string Text = $"this API is for the web UI under {Root} and needs the header {BrowserHeaders.WebUi}: 1";
+            return UiResponse.RefuseAsync(http, new Status(StatusCode.PermissionDenied, Text));
+        }
+
+        return UiResponse.CatchAsync(http, () => serve(http));
+    });
+
+    private static HttpContext WithPolicies(HttpContext http)
     {
         var headers = http.Response.Headers;
         headers.ContentSecurityPolicy = Policy;
@@ -62,26 +78,14 @@ internal sealed class UiPages : IAsyncDisposable
         headers["Referrer-Policy"] = "no-referrer";            // the URL contains the key being viewed
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
-        if (path.Length == 3)
-        {
-            return TextResponses.RedirectAsync(http, Root);
-        }
-
-        var isApi = path.StartsWith(Api, StringComparison.Ordinal);
-        if (!isApi && !path.StartsWith(Calls, StringComparison.Ordinal))
-        {
-            return _files.AnswerAsync(http, path[Root.Length..]);
-        }
-
-        headers.CacheControl = "no-store";
-        if (http.Request.Headers[BrowserHeaders.WebUi] != "1")
-        {
-            const string Text = $"this API is for the web UI under {Root} and needs the header {BrowserHeaders.WebUi}: 1";
-            return UiResponse.RefuseAsync(http, new Status(StatusCode.PermissionDenied, Text));
-        }
-
-        return UiResponse.CatchAsync(http, () => isApi ? _api.AnswerAsync(http, path[Api.Length..]) : CallAsync(http, path[(Root.Length - 1)..]));
+        return http;
     }
+
+    private static Task RefuseUnknownAsync(HttpContext http) =>
+        throw new RpcException(new Status(StatusCode.NotFound, $"unknown endpoint {http.Request.Path.Value}"));
+
+    private Task FileAsync(HttpContext http) =>
+        http.Request.Path.Value is { Length: > 3 } path ? _files.AnswerAsync(http, path[Root.Length..]) : TextResponses.RedirectAsync(http, Root);
 
     /// <summary>Makes a call of etcd's JSON API.</summary>
     /// <param name="path">The call's own path.</param>

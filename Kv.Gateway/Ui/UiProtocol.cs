@@ -1,4 +1,5 @@
 using Kv.Gateway.Diagnosis;
+using Kv.Gateway.Http;
 
 namespace Kv.Gateway.Ui;
 
@@ -24,10 +25,7 @@ internal sealed class UiProtocol(ProtocolContext context, DiagnosisProtocol diag
     });
 
     /// <inheritdoc/>
-    public IEnumerable<ClientRoute> Routes => [new(UiPages.Root.TrimEnd('/'), IsReplaceable: true), new(UiPages.Root + "{**path}", IsReplaceable: true)];
-
-    /// <inheritdoc/>
-    public RequestDelegate Use(RequestDelegate next) => _pages.Use(next);
+    public IEnumerable<HttpRoute> Routes => _pages.Routes;
 
     /// <inheritdoc/>
     public void OnNodeStarted() => _pages.Start();

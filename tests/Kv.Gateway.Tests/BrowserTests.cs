@@ -3,9 +3,14 @@ using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Text;
 using Grpc.Core;
+using Kv.Actors.Metrics;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Gateway.Tests.Config;
 using Kv.Gateway.Tests.Services;
 using Kv.Testing.Processes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.Logging;
 using Xunit;
 
 namespace Kv.Gateway.Tests;
@@ -159,6 +164,26 @@ public sealed class BrowserTests(BrowserTests.Member member) : IClassFixture<Bro
             Assert.Equal(403, await StatusAsync(endpoint, request, Foreign));
             Assert.Equal(421, await StatusAsync(endpoint, request, Rebound + "|" + Firefox));
         }
+    }
+
+    [Fact]
+    public async Task So_has_a_member_that_an_application_maps()
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        await using var app = builder.Build();
+        var node = new NodeHandle();
+        node.Set(member.Node);
+        await using var gateway = new MappedGateway(Configured.Options(""), node, new NodeMetrics(new MetricsRegistry()), app.Services);
+        gateway.Map(app);
+        await app.StartAsync();
+
+        var endpoint = new Uri(app.Urls.Single()).Authority;
+        Assert.Equal(200, await StatusAsync(endpoint, Range, Rebound));
+        Assert.Equal(403, await StatusAsync(endpoint, Range, Foreign));
+        Assert.Equal(403, await StatusAsync(endpoint, "POST /etcdserverpb.KV/Range", Foreign));
+        Assert.Equal(421, await StatusAsync(endpoint, "GET /version", Rebound + "|" + Firefox));
     }
 
     /// <summary>An image without a referrer is requested over plain http with no sign of its page.</summary>

@@ -9,8 +9,9 @@ namespace Kv.Gateway.CommandEndpoints;
 /// <summary>The member's side of a client command: checks and reads its requests, and sends lines of JSON.</summary>
 internal static class CommandHttp
 {
-    /// <summary>Wraps a handler so that it only gets a POST of JSON that does not come from a browser.</summary>
-    public static RequestDelegate Guard(RequestDelegate serve) => http => Problem(http.Request) is { } problem ? RefuseAsync(http, problem) : serve(http);
+    /// <summary>Returns a route whose handler only gets a POST of JSON that does not come from a browser.</summary>
+    public static HttpRoute Route(string path, RequestDelegate serve) =>
+        new(path, http => Problem(http.Request) is { } problem ? RefuseAsync(http, problem) : serve(http));
 
     /// <summary>Reads a request's body; null if it exceeds <paramref name="maxBytes"/>.</summary>
     public static async Task<ReadOnlyMemory<byte>?> ReadBodyAsync(HttpContext http, long maxBytes)

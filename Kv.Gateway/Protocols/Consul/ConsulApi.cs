@@ -43,6 +43,8 @@ internal sealed class ConsulApi : IAsyncDisposable
         }
     }
 
+    public IReadOnlyCollection<ConsulRoute> Routes => _routes.All;
+
     /// <summary>Starts the adapter's actors and the DNS server. Call it once, when the member is ready.</summary>
     public Task StartAsync()
     {

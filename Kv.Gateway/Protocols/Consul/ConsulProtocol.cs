@@ -17,6 +17,9 @@ internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions opti
     /// <inheritdoc/>
     public IEnumerable<Listener> Listeners => [Listener.Http("kv.consul.enabled", options.ListenUrls, CreatePipeline())];
 
+    /// <summary>The routes of its HTTP listener.</summary>
+    public IReadOnlyCollection<ConsulRoute> ApiRoutes => _api.Routes;
+
     /// <inheritdoc/>
     public Task StartAsync() => _api.StartAsync();
 

@@ -4,6 +4,7 @@ using Kv.Actors.Node;
 using Kv.Gateway.AspNetCore;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Http;
 using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Json;
 using Kv.Gateway.Services;
@@ -77,23 +78,20 @@ internal sealed partial class EtcdProtocol : IProtocol
     public OpenWatches? Watches { get; }
 
     /// <inheritdoc/>
-    public IEnumerable<ClientRoute> Routes => _context.Options.EnableGrpcGateway ? [new("/v3/{**path}"), new("/v3beta/{**path}")] : [];
+    public IEnumerable<HttpRoute> Routes =>
+        _context.Options.EnableGrpcGateway && Json() is var json ? [new("/v3/**", json.Handle), new("/v3beta/**", json.Handle)] : [];
 
     private KvNode Node => _context.Node();
 
     private RequestAuthorizer Authorizer => _context.Authorizer;
 
-    /// <inheritdoc/>
-    public RequestDelegate Use(RequestDelegate next) => _context.Options.EnableGrpcGateway ? Json(next).Handle : next;
-
     /// <summary>Creates the JSON API.</summary>
-    /// <param name="next">Serves all other requests.</param>
     /// <param name="takesCertificates">Whether a client certificate identifies the user.</param>
-    public JsonGateway Json(RequestDelegate next, bool takesCertificates = false)
+    public JsonGateway Json(bool takesCertificates = false)
     {
         var options = _context.Options;
         var limits = new JsonLimits(RequestValidation.MaxMessageBytes(options.MaxRequestBytes), JsonLimits.MessagesFor(options.MaxTxnOps));
-        return new JsonGateway(next, Server, () => Node.PublishedState.Current.Auth.IsEnabled, Descriptors, limits, _context.Logs, takesCertificates);
+        return new JsonGateway(Server, () => Node.PublishedState.Current.Auth.IsEnabled, Descriptors, limits, _context.Logs, takesCertificates);
     }
 
     /// <inheritdoc/>

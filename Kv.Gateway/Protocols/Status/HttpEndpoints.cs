@@ -5,52 +5,24 @@ using Kv.Gateway.Config;
 
 namespace Kv.Gateway.Http;
 
-/// <summary>Serves the HTTP pages of the client port: health, version, metrics, variables, and Go's 404 for everything else.</summary>
-public static class HttpEndpoints
+/// <summary>The status pages: health, version, metrics and variables.</summary>
+internal static class HttpEndpoints
 {
-    /// <summary>Serves all pages of the client port, and a 404 for everything else.</summary>
-    /// <param name="probe">The node.</param>
-    /// <param name="metrics">The node's metrics.</param>
+    public const string VariablesPath = "/debug/vars";
+
+    /// <summary>Returns the pages of the client port.</summary>
     /// <param name="log">For failed health checks.</param>
-    public static RequestDelegate ClientPages(INodeProbe probe, NodeMetrics metrics, ILogger log) => ClientPages(probe, metrics, log, AnyoneAsync);
+    /// <param name="isAdmin">Whether the sender of a request gets the command line, and the metrics that name tenants.</param>
+    public static HttpRoute[] ClientPages(INodeProbe probe, NodeMetrics metrics, ILogger log, Func<HttpContext, ValueTask<bool>> isAdmin) =>
+        [.. Monitoring(probe, metrics, log, isAdmin), new("/version", Version(probe)), new(VariablesPath, context => Variables(context, isAdmin))];
 
-    /// <summary>Serves metrics, health and version, and a 404 for everything else.</summary>
-    public static RequestDelegate Pages(INodeProbe probe, NodeMetrics metrics, ILogger log) => MetricsAnd(probe, metrics, log, AnyoneAsync, VersionOnly(probe));
-
-    /// <summary>The pages of <c>--listen-metrics-urls</c>: metrics and health, and a 404 for everything else.</summary>
-    public static RequestDelegate MetricsOnly(INodeProbe probe, NodeMetrics metrics, ILogger log) =>
-        MetricsAnd(probe, metrics, log, AnyoneAsync, TextResponses.UnknownPath);
-
-    /// <summary>Serves all pages of the client port, and a 404 for everything else.</summary>
+    /// <summary>Returns the pages for metrics and health.</summary>
     /// <param name="seesTenants">Whether the sender of a request gets the metrics that name tenants.</param>
-    internal static RequestDelegate ClientPages(INodeProbe probe, NodeMetrics metrics, ILogger log, Func<HttpContext, ValueTask<bool>> seesTenants)
-    {
-        var pages = MetricsAnd(probe, metrics, log, seesTenants, VersionOnly(probe));
-        return context => context.Request.Path.Value == "/debug/vars" ? Variables(context) : pages(context);
-    }
-
-    private static ValueTask<bool> AnyoneAsync(HttpContext context) => ValueTask.FromResult(true);
-
-    private static RequestDelegate VersionOnly(INodeProbe probe)
-    {
-        var version = Version(probe);
-        return context => context.Request.Path.Value == "/version" ? version(context) : TextResponses.UnknownPath(context);
-    }
-
-    /// <summary>Matches paths exactly, as Go does. ASP.NET Core routing would ignore case and a trailing slash.</summary>
-    private static RequestDelegate MetricsAnd(
-        INodeProbe probe, NodeMetrics metrics, ILogger log, Func<HttpContext, ValueTask<bool>> seesTenants, RequestDelegate others)
+    public static HttpRoute[] Monitoring(INodeProbe probe, NodeMetrics metrics, ILogger log, Func<HttpContext, ValueTask<bool>> seesTenants)
     {
         var health = new HealthEndpoints(probe, metrics, log);
         var (complete, withoutTenants) = (TextOf(namesTenants: true), TextOf(namesTenants: false));
-        return context => context.Request.Path.Value switch
-        {
-            "/metrics" => MetricsAsync(context),
-            "/health" => health.Health(context),
-            { } path when IsUnder(path, "/livez") => health.Live(context),
-            { } path when IsUnder(path, "/readyz") => health.Ready(context),
-            _ => others(context),
-        };
+        return [new("/metrics", MetricsAsync), new("/health", health.Health), new("/livez/**", health.Live), new("/readyz/**", health.Ready)];
 
         CachedResult<byte[]> TextOf(bool namesTenants) =>
             new(() => Task.FromResult(Encoding.UTF8.GetBytes(MetricsText.Write(metrics.Registry, namesTenants))), TimeSpan.Zero, TimeProvider.System);
@@ -60,9 +32,6 @@ public static class HttpEndpoints
             var text = await seesTenants(context).ConfigureAwait(false) ? complete : withoutTenants;
             await MetricsPage(context, metrics, text).ConfigureAwait(false);
         }
-
-        static bool IsUnder(string path, string page) =>
-            path.StartsWith(page, StringComparison.Ordinal) && (path.Length == page.Length || path[page.Length] == '/');
     }
 
     /// <summary>Serves the version page, on any port.</summary>
@@ -96,11 +65,18 @@ public static class HttpEndpoints
     }
 
     /// <summary>Serves Go's expvar page with the values that exist in .NET: the command line, memory and the limit of open files.</summary>
-    private static async Task Variables(HttpContext context)
+    private static async Task Variables(HttpContext context, Func<HttpContext, ValueTask<bool>> isAdmin)
     {
         if (!TextResponses.IsGet(context, out var refusal))
         {
             await refusal;
+            return;
+        }
+
+        if (!await isAdmin(context).ConfigureAwait(false))
+        {
+            const string Text = "This page shows the command line, so it needs the token or the certificate of a user with the role root.\n";
+            await TextResponses.Write(context, StatusCodes.Status401Unauthorized, TextResponses.Text, Text, noSniff: true).ConfigureAwait(false);
             return;
         }
 

@@ -11,18 +11,17 @@ internal sealed class StatusProtocol(ProtocolContext context) : IProtocol
     private volatile bool _hasNode;
 
     /// <inheritdoc/>
-    public IEnumerable<Listener> Listeners => context.Options.ListenMetricsUrls is { Count: > 0 } urls
-        ? [Listener.Metrics(urls, HttpEndpoints.MetricsOnly(_probe, context.Metrics, context.Log))]
-        : [];
+    public IEnumerable<Listener> Listeners =>
+        context.Options.ListenMetricsUrls is { Count: > 0 } urls ? [Listener.Metrics(urls, RouteTable.Serve(MonitoringRoutes))] : [];
+
+    /// <summary>The routes of <c>--listen-metrics-urls</c>.</summary>
+    public IEnumerable<HttpRoute> MonitoringRoutes => HttpEndpoints.Monitoring(_probe, context.Metrics, context.Log, static _ => ValueTask.FromResult(true));
 
     /// <inheritdoc/>
-    /// <remarks><c>/debug/vars</c> is left out: it describes the process, which belongs to the application.</remarks>
-    public IEnumerable<ClientRoute> Routes =>
-        ((string[])["/health", "/livez/{**check}", "/readyz/{**check}", "/metrics", "/version"])
-        .Select(static pattern => new ClientRoute(pattern, IsReplaceable: true));
-
-    /// <summary>Returns the last step of the pipeline: it answers unknown paths itself, as Go's server does, and never calls <paramref name="next"/>.</summary>
-    public RequestDelegate Use(RequestDelegate next) => HttpEndpoints.ClientPages(_probe, context.Metrics, context.Log, IsAdminAsync);
+    /// <remarks>In an application's web server, <c>/debug/vars</c> is left out: it describes the process, which belongs to the application.</remarks>
+    public IEnumerable<HttpRoute> Routes => HttpEndpoints.ClientPages(_probe, context.Metrics, context.Log, IsAdminAsync)
+        .Where(route => context.HasOwnListeners || route.Path != HttpEndpoints.VariablesPath)
+        .Select(static route => route with { IsReplaceable = true });
 
     /// <inheritdoc/>
     public void OnNodeStarted()

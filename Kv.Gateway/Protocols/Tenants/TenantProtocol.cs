@@ -8,6 +8,7 @@ using Kv.Actors.Tenants.Definitions;
 using Kv.Gateway.Audit;
 using Kv.Gateway.CommandEndpoints;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Http;
 
 namespace Kv.Gateway.Tenants;
 
@@ -19,20 +20,11 @@ internal sealed class TenantProtocol(ProtocolContext context) : IProtocol
     private readonly StoreClient _store = new(context.Node, context.Clock, context.Stopping);
 
     /// <inheritdoc/>
-    public IEnumerable<ClientRoute> Routes => [new(TenantWire.List), new(TenantWire.Edit)];
-
-    /// <inheritdoc/>
-    public RequestDelegate Use(RequestDelegate next)
-    {
-        var list = CommandHttp.Guard(http => AnswerAsync(http, ListAsync));
-        var edit = CommandHttp.Guard(context.Audited(http => AnswerAsync(http, EditAsync)));
-        return http => http.Request.Path.Value switch
-        {
-            TenantWire.List => list(http),
-            TenantWire.Edit => edit(http),
-            _ => next(http),
-        };
-    }
+    public IEnumerable<HttpRoute> Routes =>
+    [
+        CommandHttp.Route(TenantWire.List, http => AnswerAsync(http, ListAsync)),
+        CommandHttp.Route(TenantWire.Edit, context.Audited(http => AnswerAsync(http, EditAsync))),
+    ];
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

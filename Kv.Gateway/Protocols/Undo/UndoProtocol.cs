@@ -2,6 +2,7 @@ using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Node;
 using Kv.Actors.Undo;
 using Kv.Gateway.CommandEndpoints;
+using Kv.Gateway.Http;
 
 namespace Kv.Gateway.Undo;
 
@@ -12,7 +13,7 @@ internal sealed class UndoProtocol : IProtocol
     private static readonly TimeSpan _firstNote = TimeSpan.FromSeconds(1), _lastNote = TimeSpan.FromSeconds(1);
 
     private readonly ProtocolContext _context;
-    private readonly RequestDelegate _json, _preview, _apply;
+    private readonly RequestDelegate _json;
     private ITimer? _noting;
 
     /// <param name="context">The member's shared services.</param>
@@ -21,26 +22,16 @@ internal sealed class UndoProtocol : IProtocol
     {
         var store = new StoreClient(context.Node, context.Clock, context.Stopping);
         var endpoints = new UndoEndpoints(context, new UndoService(store, () => context.Insight.Times, () => context.Node().PastStates));
-        (_context, _json, _preview, _apply) = (context, json, endpoints.PreviewAsync, context.Audited(endpoints.ApplyAsync));
+        (_context, _json) = (context, json);
+        Calls = [new(UndoWire.Preview, endpoints.PreviewAsync), new(UndoWire.Apply, context.Audited(endpoints.ApplyAsync))];
     }
 
-    /// <inheritdoc/>
-    public IEnumerable<ClientRoute> Routes => [new(CommandWire.Login), new(UndoWire.Preview), new(UndoWire.Apply)];
-
-    /// <summary>Returns the middleware that also serves browsers.</summary>
-    public RequestDelegate UseWithBrowsers(RequestDelegate next) => http => http.Request.Path.Value switch
-    {
-        UndoWire.Preview => _preview(http),
-        UndoWire.Apply => _apply(http),
-        _ => next(http),
-    };
+    /// <summary>The calls of an undo, without the checks that refuse browsers.</summary>
+    public IReadOnlyList<HttpRoute> Calls { get; }
 
     /// <inheritdoc/>
-    public RequestDelegate Use(RequestDelegate next)
-    {
-        var guarded = CommandHttp.Guard(UseWithBrowsers(LogInAsync));
-        return http => http.Request.Path.Value is CommandWire.Login or UndoWire.Preview or UndoWire.Apply ? guarded(http) : next(http);
-    }
+    public IEnumerable<HttpRoute> Routes =>
+        Calls.Append(new(CommandWire.Login, LogInAsync)).Select(static call => CommandHttp.Route(call.Path, call.Serve));
 
     /// <inheritdoc/>
     public void OnNodeStarted() => _noting ??= _context.Clock.CreateTimer(_ => _context.Insight.NoteAsync(), null, _firstNote, MemberInsight.NoteInterval);

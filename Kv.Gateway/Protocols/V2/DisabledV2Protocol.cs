@@ -1,4 +1,5 @@
 using System.Net;
+using Kv.Gateway.Http;
 
 namespace Kv.Gateway.V2;
 
@@ -6,17 +7,16 @@ namespace Kv.Gateway.V2;
 internal sealed class DisabledV2Protocol(ProtocolContext context) : IProtocol
 {
     /// <inheritdoc/>
-    public RequestDelegate Use(RequestDelegate next) => http =>
-    {
-        if (http.Request.Path.StartsWithSegments("/v2", StringComparison.Ordinal))
-        {
-            var client = http.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, http.Connection.RemotePort) : null;
-            context.ClientErrors.Calls.Add("404 page not found: the v2 API is off", ("/v2", client));
-        }
-
-        return next(http);
-    };
+    /// <remarks>An application that serves the member may have its own paths under <c>/v2</c>.</remarks>
+    public IEnumerable<HttpRoute> Routes => context.HasOwnListeners ? [new("/v2/**", NoteAsync)] : [];
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private Task NoteAsync(HttpContext http)
+    {
+        var client = http.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, http.Connection.RemotePort) : null;
+        context.ClientErrors.Calls.Add("404 page not found: the v2 API is off", ("/v2", client));
+        return TextResponses.UnknownPath(http);
+    }
 }

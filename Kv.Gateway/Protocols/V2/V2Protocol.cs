@@ -10,34 +10,29 @@ internal sealed class V2Protocol(ProtocolContext context) : IProtocol
     private const string Machines = "/v2/machines";
 
     /// <inheritdoc/>
-    public IEnumerable<ClientRoute> Routes =>
-        [new(V2Endpoints.Root + "/{**path}"), new(V2Members.Root + "/{member?}"), new(V2Stats.Root + "/{**page}"), new(Machines)];
-
-    /// <inheritdoc/>
-    public RequestDelegate Use(RequestDelegate next)
+    public IEnumerable<HttpRoute> Routes
     {
-        var client = new StoreClient(context.Node, context.Clock, context.Stopping);
-        var watches = new V2Watches(client);
-        var statistics = new V2Stats(context.Node, watches, context.Clock);
-        var sampled = context.Sampled("v2", "wait", new V2Endpoints(client, new V2Store(client), watches, statistics).AnswerAsync);
-        var keys = context.Audited(sampled);
-        var members = context.Audited(new V2Members(context.Node).AnswerAsync);
-        RequestDelegate stats = statistics.AnswerAsync, machines = MachinesAsync;
-        return http => (http.Request.Path.Value switch
+        get
         {
-            { } path when IsUnder(path, V2Endpoints.Root) => keys,
-            { } path when IsUnder(path, V2Members.Root) && !path.AsSpan(V2Members.Root.Length).Trim('/').Contains('/') => members,
-            { } path when IsUnder(path, V2Stats.Root) => stats,
-            Machines => machines,
-            _ => next,
-        })(http);
+            var client = new StoreClient(context.Node, context.Clock, context.Stopping);
+            var watches = new V2Watches(client);
+            var statistics = new V2Stats(context.Node, watches, context.Clock);
+            var keys = context.Sampled("v2", "wait", new V2Endpoints(client, new V2Store(client), watches, statistics).AnswerAsync);
+            var members = context.Audited(new V2Members(context.Node).AnswerAsync);
+            return
+            [
+                new(V2Endpoints.Root + HttpRoute.Below, context.Audited(keys)),
+                new(V2Members.Root + HttpRoute.Below, http => IsBelowMember(http.Request.Path.Value) ? TextResponses.UnknownPath(http) : members(http)),
+                new(V2Stats.Root + HttpRoute.Below, statistics.AnswerAsync),
+                new(Machines, MachinesAsync),
+            ];
+        }
     }
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    private static bool IsUnder(string path, string root) =>
-        path.StartsWith(root, StringComparison.Ordinal) && (path.Length == root.Length || path[root.Length] == '/');
+    private static bool IsBelowMember(string? path) => path.AsSpan(V2Members.Root.Length).Trim('/').Contains('/');
 
     private Task MachinesAsync(HttpContext http) => context.Node().PublishedState.Current is { Auth.IsEnabled: false } root
         ? TextResponses.Write(

@@ -34,7 +34,7 @@ public sealed class SecretsTests
         await Assert.ThrowsAsync<RpcException>(() => auth.AuthenticateAsync(new AuthenticateRequest { Name = "user", Password = passwords[3] }).ResponseAsync);
         await Assert.ThrowsAsync<RpcException>(() => kv.PutAsync(new PutRequest(), new Metadata { { "token", "aFalseTokenOfSomebody.1" } }).ResponseAsync);
         await kv.PutAsync(new PutRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("k") }, root);
-        using var http = new HttpClient();
+        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
         var pages = await http.GetStringAsync(new Uri($"http://{server.Endpoint}/metrics"))
             + await http.GetStringAsync(new Uri($"http://{server.Endpoint}/debug/vars"));
         Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());

@@ -15,11 +15,9 @@ namespace Kv.Gateway.Json;
 /// <summary>etcd's JSON API under <c>/v3/</c>: each request becomes a gRPC call and follows the same path as any other call.</summary>
 /// <remarks>
 /// Metrics, limits, permissions and a learner's checks therefore apply to JSON too. A new service only needs a row in <see cref="JsonRoutes"/>.
-/// The middleware runs before routing and adds one path check to a gRPC call.
 /// </remarks>
 internal sealed class JsonGateway
 {
-    private readonly RequestDelegate _next;
     private readonly GrpcServer _server;
     private readonly Func<bool> _hasUsers;
     private readonly Lazy<FrozenDictionary<string, MethodDescriptor>> _routes;
@@ -27,33 +25,29 @@ internal sealed class JsonGateway
     private readonly Lazy<RequestDelegate> _webSockets;        // lazy, because most members never get a WebSocket request
     private readonly bool _takesCertificates;
 
-    /// <summary>Creates the middleware.</summary>
-    /// <param name="next">Serves all other requests.</param>
+    /// <summary>Creates the API.</summary>
     /// <param name="server">The server that has the methods.</param>
     /// <param name="hasUsers">Whether auth is enabled.</param>
     /// <param name="services">Returns the descriptors of all services. Called on the first request, to keep start-up fast.</param>
     /// <param name="logs">For WebSockets.</param>
     /// <param name="takesCertificates">Whether a client's certificate identifies the user, as in a gRPC call. In etcd it does not.</param>
     public JsonGateway(
-        RequestDelegate next, GrpcServer server, Func<bool> hasUsers,
+        GrpcServer server, Func<bool> hasUsers,
         Func<IEnumerable<GrpcService>> services, JsonLimits limits, ILoggerFactory logs,
         bool takesCertificates = false)
     {
-        (_next, _server, _hasUsers, _limits, _takesCertificates) = (next, server, hasUsers, limits, takesCertificates);
+        (_server, _hasUsers, _limits, _takesCertificates) = (server, hasUsers, limits, takesCertificates);
         _routes = new Lazy<FrozenDictionary<string, MethodDescriptor>>(() => JsonRoutes.Of(services()));
         _webSockets = new Lazy<RequestDelegate>(() => new WebSocketMiddleware(
             http => http.WebSockets.IsWebSocketRequest ? WebSocketCall.RunAsync(http, AnswerAsync) : AnswerAsync(http),
             Options.Create(new WebSocketOptions()), logs).Invoke);
     }
 
-    /// <summary>The middleware.</summary>
+    /// <summary>Serves a request under <c>/v3</c> or <c>/v3beta</c>.</summary>
     public Task Handle(HttpContext http) =>
-        !IsForJson(http.Request.Path.Value) || GrpcText.IsGrpcType(http.Request.ContentType) ? _next(http)
+        http.Request.Path.Value == "/v3beta" || GrpcText.IsGrpcType(http.Request.ContentType) ? TextResponses.UnknownPath(http)
         : HttpMethods.IsGet(http.Request.Method) ? _webSockets.Value(http)
         : AnswerAsync(http);
-
-    private static bool IsForJson(string? path) =>
-        path is ['/', 'v', '3', ..] && (path.Length == 3 || path[3] == '/' || path.StartsWith("/v3beta/", StringComparison.Ordinal));
 
     private Task AnswerAsync(HttpContext http)
     {

@@ -7,6 +7,7 @@ using Kv.Actors.ZooKeeperTree;
 using Kv.Gateway.Audit;
 using Kv.Gateway.CommandEndpoints;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Http;
 
 namespace Kv.Gateway.ZooKeeper.Import;
 
@@ -16,20 +17,16 @@ internal sealed class ImportProtocol(ProtocolContext context) : IProtocol
     /// <summary>Room in a request besides its batch.</summary>
     private const int EnvelopeBytes = 4096;
 
-    private static readonly string[] _paths = [ImportWire.Begin, ImportWire.Nodes, ImportWire.Finish, ImportWire.Abandon];
-
     private readonly TreeImporter _importer = new(new StoreClient(context.Node, context.Clock, context.Stopping));
 
     /// <inheritdoc/>
-    public IEnumerable<ClientRoute> Routes => _paths.Select(static path => new ClientRoute(path));
-
-    /// <inheritdoc/>
-    public RequestDelegate Use(RequestDelegate next)
-    {
-        var audited = context.Audited(AnswerAsync);
-        var guarded = CommandHttp.Guard(http => http.Request.Path.Value is ImportWire.Finish or ImportWire.Abandon ? audited(http) : AnswerAsync(http));
-        return http => _paths.Contains(http.Request.Path.Value) ? guarded(http) : next(http);
-    }
+    public IEnumerable<HttpRoute> Routes =>
+    [
+        CommandHttp.Route(ImportWire.Begin, AnswerAsync),
+        CommandHttp.Route(ImportWire.Nodes, AnswerAsync),
+        CommandHttp.Route(ImportWire.Finish, context.Audited(AnswerAsync)),
+        CommandHttp.Route(ImportWire.Abandon, context.Audited(AnswerAsync)),
+    ];
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

@@ -27,6 +27,9 @@ internal sealed class GrpcServer(IReadOnlyDictionary<string, Action<ServiceBinde
     private readonly ConcurrentDictionary<string, Lazy<Table>> _bound = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, GrpcMethod> _called = new(StringComparer.Ordinal);
 
+    /// <summary>The paths of all methods. It binds every service.</summary>
+    public IEnumerable<string> Paths => services.SelectMany(service => TableOf(service.Key, service.Value).Methods.Keys);
+
     /// <summary>Finds the method at a path, <c>/package.Service/Method</c> in the exact case; null if there is none.</summary>
     public GrpcMethod? Find(string path)
     {
@@ -40,8 +43,7 @@ internal sealed class GrpcServer(IReadOnlyDictionary<string, Action<ServiceBinde
             return null;
         }
 
-        var table = _bound.GetOrAdd(service, static (_, all) => new Lazy<Table>(() => Table.Of(all.bind, all.setup)), (bind, setup)).Value;
-        return table.Methods.TryGetValue(path, out var method) ? _called.GetOrAdd(path, method) : null;
+        return TableOf(service, bind).Methods.TryGetValue(path, out var method) ? _called.GetOrAdd(path, method) : null;
     }
 
     /// <summary>Begins a call.</summary>
@@ -81,6 +83,9 @@ internal sealed class GrpcServer(IReadOnlyDictionary<string, Action<ServiceBinde
         observer?.Ended(new CallEnd(refusal.StatusCode, Stopwatch.GetTimestamp(), Requested: 0, observer.Begun(client), client) { Text = refusal.Detail });
         return refusal;
     }
+
+    private Table TableOf(string service, Action<ServiceBinderBase> bind) =>
+        _bound.GetOrAdd(service, static (_, all) => new Lazy<Table>(() => Table.Of(all.bind, all.setup)), (bind, setup)).Value;
 
     /// <summary>Returns grpc-go's error text for an unknown path.</summary>
     private string Describe(string path)

@@ -44,7 +44,8 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         _app = builder.Build();
-        _app.Run(new BrowserGuard(["*"], ["*"], static () => []).Use(TextResponses.AnswerOptions(HttpEndpoints.ClientPages(_probe, _metrics, _log))));
+        var pages = RouteTable.Serve(HttpEndpoints.ClientPages(_probe, _metrics, _log, static _ => ValueTask.FromResult(true)));
+        _app.Run(new BrowserGuard(["*"], ["*"], static () => []).Use(TextResponses.AnswerOptions(pages)));
         await _app.StartAsync();
         _client = new HttpClient { BaseAddress = new Uri(_app.Urls.First()) };
     }
