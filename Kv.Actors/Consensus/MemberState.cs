@@ -1,3 +1,4 @@
+using Kv.Actors.Membership;
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Snapshots;
@@ -15,12 +16,18 @@ namespace Kv.Actors.Replication;
 internal sealed record MemberState(
     NodeStatus Status, PublishedState PublishedState, ProposalTable Waiting, PeerConnectivity Connected, ReceivedSnapshots Snapshots)
 {
-    private volatile bool _hasGivenUp, _hasPeerWithoutLineage;
+    private volatile bool _hasGivenUp, _hasPeerWithoutLineage, _isPublished;
 
     public ICheckpointStore Checkpoints { get; init; } = ICheckpointStore.For(Snapshots.Disk, Snapshots.Directory, RaftActor.Id);
 
     /// <summary>The applied entries that wait for the continuous backup; null without one.</summary>
     public AppliedLog? AppliedLog { get; init; }
+
+    /// <summary>The members that this one has bootstrapped with or was told about when it joined. They apply until its state lists it.</summary>
+    public MemberSet MembersAtStart { get; init; } = MemberSet.Empty;
+
+    /// <summary>Whether this run has published the member, so that its state has everything that was committed before the start.</summary>
+    public bool IsPublished { get => _isPublished; set => _isPublished = value; }
 
     /// <summary>See <see cref="NodeStatus.HasCurrentData"/>.</summary>
     public bool HasCurrentData => Status.HasCurrentData;

@@ -3,6 +3,7 @@ using Akka.Event;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Dispatch;
 using Kv.Actors.Model;
+using Kv.Actors.Remoting;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 using Kv.Persistence.Io;
@@ -91,11 +92,14 @@ public sealed partial class KvNode
             }
         }
 
-        if (await MemberPublisher.PublishAsync(_setup).ConfigureAwait(false) is var error and not KvError.None)
+        var publication = new KeyPublication(_setup);
+        if (await publication.PublishAsync().ConfigureAwait(false) is var error and not KvError.None)
         {
             return error;
         }
 
+        _setup.Member.IsPublished = true;
+        (_setup.Transport as PeerTransport)?.OnCheck = publication.Check;
         Status.ServedBefore = PublishedState.Current.AppliedIndex;     // its entry follows all that were committed before this run
         if (await Replica.RegisterAsync().ConfigureAwait(false) is var refused and not KvError.None)
         {

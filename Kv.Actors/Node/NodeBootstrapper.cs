@@ -9,6 +9,7 @@ using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Extensions;
 using Kv.Actors.Lease;
 using Kv.Actors.Lineages;
+using Kv.Actors.Membership;
 using Kv.Actors.Messaging;
 using Kv.Actors.Metrics;
 using Kv.Actors.Monitoring;
@@ -165,7 +166,7 @@ internal sealed class NodeBootstrapper
 
         var network = _host.Network ?? throw new InvalidDataException(
             "A setting cannot be used: kv.peer.listen-urls names URLs, but this node was started without a network; set it to []");
-        return new PeerTransport(network(settings), settings.Peers, _connectMargin + settings.ElectionTimeout, _host.Clock);
+        return new PeerTransport(network(settings), settings.Peers, _connectMargin + settings.ElectionTimeout, _host.Clock) { PeerUrls = settings.AdvertisePeerUrls };
     }
 
     private NodeSetup Compose(StartedMember started, ActorSystem system, DataDirectory directory, IPeerTransport transport, ICheckpointStore checkpoints)
@@ -184,6 +185,7 @@ internal sealed class NodeBootstrapper
             new ReceivedSnapshots(_disk, directory.SnapPath) { Checkpoints = checkpoints })
         {
             Checkpoints = checkpoints,
+            MembersAtStart = identity.Members.Aggregate(MemberSet.Empty, static (set, known) => set.With(known)),
             AppliedLog = _backupStore is null ? null : new AppliedLog(settings.ContinuousBackup.BufferBytes),
         };
         member.Status.ServedBefore = _host.IsCopy ? 0 : started.IncarnationFile.PreviousStop;      // a copy gives whatever its log has

@@ -296,6 +296,8 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             Forwards = new ForwardSequence(setup.Incarnations.Current),
             PeerUrls = [.. settings.AdvertisePeerUrls],
             Known = Known,
+            InitialUrls = [.. settings.InitialMembers.SelectMany(static member => member.PeerUrls)],
+            QuestionBase = NewIdentity.DrawLineageNumber(~setup.Host.Seed, setup.Identity.Member, setup.Incarnations.Current),
             Handlers = setup.Handlers,
             ElectionTimeout = settings.ElectionTimeout,
         };

@@ -19,6 +19,12 @@ internal static class DataLayout
     /// <summary>The incarnations of this member and those it knows of others. A file of the same name beside the log has the latest incarnation only.</summary>
     public const string Incarnations = "kvactors-run";
 
+    /// <summary>The private key with which the member proves itself to its peers.</summary>
+    public const string Key = "kvactors-key";
+
+    /// <summary>The members of a protected cluster and their keys, for the time until the log is applied.</summary>
+    public const string Peers = "kvactors-peers";
+
     /// <summary>The oldest release that can read the data.</summary>
     public const string Release = "kvactors-release";
 

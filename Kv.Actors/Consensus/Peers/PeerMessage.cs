@@ -24,6 +24,9 @@ public abstract record PeerMessage
     /// <summary>The sender's lineage.</summary>
     internal LineageTag Lineage { get; init; }
 
+    /// <summary>Whether the sender has not proved to a protected member that it is a member too. Set by the receiver's transport.</summary>
+    internal bool IsFromStranger { get; init; }
+
     /// <summary>A message of the consensus core.</summary>
     /// <param name="Message">The message; its own sender and receiver are the envelope's.</param>
     /// <param name="Incarnation">The sender's incarnation, within which forwarded proposals are numbered.</param>
@@ -108,6 +111,9 @@ public abstract record PeerMessage
 
         /// <summary>Whether the sender's release supports replicas.</summary>
         internal bool KnowsReplicas { get; init; } = true;
+
+        /// <summary>Whether this is a refusal, without members, because the process that has asked has no credential.</summary>
+        internal bool NeedsCredential { get; init; }
     }
 
     /// <summary>Bytes that are not a valid message. They are counted and refused, regardless of the sender.</summary>

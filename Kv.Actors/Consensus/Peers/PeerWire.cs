@@ -204,6 +204,7 @@ public static class PeerWire
                     SenderLineage = LineageJson.Parse(belong.Lineage),
                     MayBeBehind = belong.MayBeBehind,
                     KnowsReplicas = belong.KnowsReplicas,
+                    NeedsCredential = belong.NeedsCredential,
                 };
             default:
                 return new PeerMessage.Unreadable($"a message of kind {kind}, which this version does not know");
@@ -276,6 +277,7 @@ public static class PeerWire
                     Lineage = members.SenderLineage.ToJson(),
                     MayBeBehind = members.MayBeBehind,
                     KnowsReplicas = members.KnowsReplicas,
+                    NeedsCredential = members.NeedsCredential,
                 };
                 break;
             default:

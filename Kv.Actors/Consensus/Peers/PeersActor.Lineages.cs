@@ -82,7 +82,7 @@ internal sealed partial class PeersActor
             return;
         }
 
-        var number = _setup.Forwards.Incarnation.RequestIdBase + (ulong)++_started;
+        var number = _setup.QuestionBase + (ulong)++_started;
         _questions.Add(new Question(number, urls, now, _setup.Member.Status.CommitIndex));
         Tell(urls, default, new PeerMessage.MemberListRequest(_setup.PeerUrls, number));
     }
@@ -90,7 +90,7 @@ internal sealed partial class PeersActor
     private void Compare(PeerMessage.MemberListResponse answer)
     {
         var (status, own) = (_setup.Member.Status, Lineage);
-        if (_questions.Find(question => question.Number == answer.Number) is not { } asked || answer.Cluster != status.Cluster)
+        if (_questions.Find(question => question.Number == answer.Number) is not { } asked || answer.Cluster != status.Cluster || !MayObey(answer, asked))
         {
             return;
         }

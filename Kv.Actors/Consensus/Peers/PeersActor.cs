@@ -178,20 +178,21 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
             return;
         }
 
+        if (message.IsFromStranger)
+        {
+            ReceiveFromStranger(message);
+            return;
+        }
+
+        if (message is PeerMessage.MemberListRequest { Rejoins: true } rejoin)
+        {
+            AskToRejoin(rejoin);
+            return;
+        }
+
         if (message is PeerMessage.MemberListRequest ask)
         {
-            if (ask.Rejoins)
-            {
-                AskToRejoin(ask);
-                return;
-            }
-
-            AnswerMembers(ask, wait: "");
-            if (ask.Cluster == _setup.Member.Status.Cluster && (ask.Lineage != Lineage.Tag || _members.Find(ask.From) is null))
-            {
-                AskOtherLineage(ask.PeerUrls);                 // that member has heard from this one, but its pings may never arrive here
-            }
-
+            AnswerQuestion(ask);
             return;
         }
 
@@ -373,6 +374,15 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
             Self, success: reply => new RejoinDecided(ask, Encoding.UTF8.GetString(reply.Body.Span)), failure: _ => new RejoinDecided(ask, ""));
     }
 
+    private void AnswerQuestion(PeerMessage.MemberListRequest ask)
+    {
+        AnswerMembers(ask, wait: "");
+        if (!ask.Rejoins && ask.Cluster == _setup.Member.Status.Cluster && (ask.Lineage != Lineage.Tag || _members.Find(ask.From) is null))
+        {
+            AskOtherLineage(ask.PeerUrls);                     // that member has heard from this one, but its pings may never arrive here
+        }
+    }
+
     private void AnswerMembers(PeerMessage.MemberListRequest ask, string wait)
     {
         if (KnowsMembers && !ask.PeerUrls.IsDefaultOrEmpty)    // otherwise it asks once more
@@ -382,12 +392,12 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Returns the members with their names and client URLs, which are published by a kind of entry that Raft does not interpret.</summary>
+    /// <summary>Returns the members with their names, client URLs and keys, which are published by a kind of entry that Raft does not interpret.</summary>
     private IEnumerable<ClusterMember> PublishedMembers()
     {
         var published = _setup.Member.PublishedState.Current.Members;
         return _members.All.Select(member => published.Find(member.Id) is { } known
-            ? member with { Name = known.Name, ClientUrls = known.ClientUrls, IsReplica = known.IsReplica && member.IsLearner }
+            ? member with { Name = known.Name, ClientUrls = known.ClientUrls, Key = known.Key, IsReplica = known.IsReplica && member.IsLearner }
             : member);
     }
 

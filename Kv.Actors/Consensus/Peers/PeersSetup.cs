@@ -18,6 +18,12 @@ internal sealed record PeersSetup(MemberState Member, SharedServices Shared, Pee
     /// <summary>The members that are known before the log lists any: the list that a joining member received.</summary>
     public MemberSet Known { get; init; } = MemberSet.Empty;
 
+    /// <summary>The peer URLs of the initial members in the settings.</summary>
+    public ImmutableArray<string> InitialUrls { get; init; } = [];
+
+    /// <summary>The number from which questions for member lists are counted. It is random, so that only the process that is asked can answer.</summary>
+    public ulong QuestionBase { get; init; }
+
     /// <summary>The handlers of other members' calls.</summary>
     public PeerRpcHandlers Handlers { get; init; } = new();
 

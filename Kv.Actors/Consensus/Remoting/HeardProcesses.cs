@@ -24,16 +24,23 @@ internal sealed class HeardProcesses(TimeSpan silence)
 {
     private readonly Dictionary<ulong, Heard> _heard = [];
 
+    /// <summary>Returns the process that <see cref="Instead"/> would return, and changes nothing.</summary>
+    public RunningMember? FindOther(NodeId member, ulong incarnation, MonotonicTime now) =>
+        _heard.TryGetValue(member.Value, out var heard) && heard.Incarnation != incarnation
+        && now.Since(heard.Last) < silence && !(heard.IsInDoubt && incarnation < heard.Incarnation)
+            ? new RunningMember(member, heard.Incarnation, heard.At)
+            : null;
+
     /// <summary>Accepts a process from now on, unless another process of its member is accepted.</summary>
     /// <returns>That other process; null if this process is accepted.</returns>
     public RunningMember? Instead(NodeId member, ulong incarnation, MonotonicTime now)
     {
-        if (_heard.TryGetValue(member.Value, out var heard) && heard.Incarnation != incarnation
-            && now.Since(heard.Last) < silence && !(heard.IsInDoubt && incarnation < heard.Incarnation))
+        if (FindOther(member, incarnation, now) is { } other)
         {
-            return new RunningMember(member, heard.Incarnation, heard.At);
+            return other;
         }
 
+        var heard = _heard.GetValueOrDefault(member.Value);
         if (heard?.Incarnation != incarnation)
         {
             _heard[member.Value] = heard = new Heard(incarnation);

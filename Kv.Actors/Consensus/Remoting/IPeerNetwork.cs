@@ -1,4 +1,5 @@
 using Kv.Actors.Membership;
+using Kv.Actors.Replication;
 
 namespace Kv.Actors.Remoting;
 
@@ -24,6 +25,9 @@ public interface IPeerNetwork : IAsyncDisposable
 /// <summary>Serves the streams that other members open.</summary>
 public interface IPeerStreamServer
 {
+    /// <summary>The member's state; null before its node starts, and in a process without a member.</summary>
+    internal MemberState? Member => null;
+
     /// <summary>Returns etcd's reason for refusing a stream; null when it is accepted.</summary>
     string? WhyNot(PeerStreamHead head);
 

@@ -44,6 +44,12 @@ public sealed record PeerStreamHead(PeerStreamKind Kind, ClusterId Cluster, Node
     /// <summary>Whether the sender presented a certificate that is valid for members. Set on the accepting side.</summary>
     public bool HasCertificate { get; init; }
 
+    /// <summary>Why a protected member does not accept the sender as a member; null if it does, or is not protected. Set on the accepting side.</summary>
+    internal string? Distrust { get; init; }
+
+    /// <summary>Whether the sender has yet to prove the key that it has named. Until then it must not displace another process of its member.</summary>
+    internal bool IsUnproven { get; init; }
+
     internal bool IsReversed => Kind is PeerStreamKind.ReversedPrompt or PeerStreamKind.ReversedBulk;
 
     internal bool IsBulk => Kind is PeerStreamKind.Bulk or PeerStreamKind.ReversedBulk;

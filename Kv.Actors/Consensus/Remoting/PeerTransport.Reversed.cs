@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
+using Akka.Event;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 
@@ -18,7 +18,7 @@ internal sealed partial class PeerTransport
 {
     private const string RemovedMember = "the member has been permanently removed from the cluster";
 
-    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<PeerMessage>> _joiners = new();
+    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<PeerMessage.MemberListResponse>> _joiners = new();
     private volatile bool _hasBeenCalled;
 
     /// <summary>Whether a member has a stream to this one that it has opened itself. Without an id: whether any member ever had one.</summary>
@@ -54,17 +54,14 @@ internal sealed partial class PeerTransport
                     return false;
                 }
 
+                // A joining member does not verify the members that it asks.
+                head = isJoining ? head with { Distrust = NoCredential } : head;
                 await ReceiveAsync(head, stream, url, stop).ConfigureAwait(false);
                 return true;
             }
         }
         catch (Exception failure) when (failure is TimeoutException || PeerStreamWriter.IsEnd(failure))
         {
-            if (failure.Message.EndsWith(RemovedMember, StringComparison.Ordinal) && Status is { } status)
-            {
-                Endpoint.Tell(new PeerMessage.Removed { Cluster = cluster, From = sender, To = self, Lineage = status.Lineage.Tag }, ActorRefs.NoSender);
-            }
-
             _log.Debug("no reversed stream from member {0}: {1}", sender, failure.Message);
             return false;
         }
@@ -78,7 +75,7 @@ internal sealed partial class PeerTransport
     {
         try
         {
-            var sending = head.From.Value == 0 ? SendToJoinerAsync(head.Incarnation, stream, ended) : SendToMemberAsync(head, stream, ended);
+            var sending = head.From.Value == 0 ? SendToJoinerAsync(head, stream, ended) : SendToMemberAsync(head, stream, ended);
             await sending.ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is TimeoutException || PeerStreamWriter.IsEnd(failure))
@@ -98,22 +95,34 @@ internal sealed partial class PeerTransport
         }
     }
 
-    private async Task SendToJoinerAsync(ulong question, Stream stream, CancellationToken ended)
+    /// <summary>A stranger gets the member list only at the URL that it has named, so this stream can only bring it a refusal.</summary>
+    private async Task SendToJoinerAsync(PeerStreamHead head, Stream stream, CancellationToken ended)
     {
-        var answered = new TaskCompletionSource<PeerMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var question = head.Incarnation;
+        var answered = new TaskCompletionSource<PeerMessage.MemberListResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
         _joiners[question] = answered;
         try
         {
-            var queue = new PeerSendQueue(_queueBytes, PromptBufferBytes);
             var answer = await answered.Task.WaitAsync(_connectTimeout, _clock, ended).ConfigureAwait(false);
-            queue.TryAdd(answer);
-            var written = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            new PeerStreamWriter(stream, queue, new Lock(), written.SetResult).Flush();
-            await written.Task.WaitAsync(_connectTimeout, _clock, ended).ConfigureAwait(false);
+            if (head.Distrust is null || answer.NeedsCredential)
+            {
+                await SendOneAsync(stream, answer, ended).ConfigureAwait(false);
+            }
         }
         finally
         {
             _joiners.TryRemove(KeyValuePair.Create(question, answered));
         }
+    }
+
+    /// <summary>Writes the only message of a stream.</summary>
+    /// <exception cref="TimeoutException">The stream has failed, or does not accept the message.</exception>
+    private Task SendOneAsync(Stream stream, PeerMessage message, CancellationToken ended)
+    {
+        var queue = new PeerSendQueue(_queueBytes, PromptBufferBytes);
+        queue.TryAdd(message);
+        var written = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        new PeerStreamWriter(stream, queue, new Lock(), written.SetResult).Flush();
+        return written.Task.WaitAsync(_connectTimeout, _clock, ended);
     }
 }

@@ -124,6 +124,11 @@ internal sealed partial class PeerTransport : IPeerTransport, IPeerStreamServer,
     /// <summary>This member's lineage and peers; null before the node starts.</summary>
     internal MemberState? Member { get => Volatile.Read(ref _member); set => Volatile.Write(ref _member, value); }
 
+    MemberState? IPeerStreamServer.Member => Member;
+
+    /// <summary>Called every few seconds, on a timer's thread.</summary>
+    internal Action? OnCheck { get; set; }
+
     internal IPeerNetwork Network => _network;
 
     /// <summary>The id of another cluster whose member has called this one in the last seconds, and its address; null without one.</summary>
@@ -169,6 +174,11 @@ internal sealed partial class PeerTransport : IPeerTransport, IPeerStreamServer,
             return $"{OtherMember}: member {head.To} was called, but {self} runs here; this is temporary if one has just replaced the other";
         }
 
+        if (head.Distrust is not null)
+        {
+            return WhyNotStranger(head);
+        }
+
         if (_refusedBy.ContainsKey(head.From))
         {
             return SecondProcess;
@@ -201,7 +211,9 @@ internal sealed partial class PeerTransport : IPeerTransport, IPeerStreamServer,
     /// <summary>Delivers the messages of a stream until it ends.</summary>
     private async Task ReceiveAsync(PeerStreamHead head, Stream stream, string remote, CancellationToken ended)
     {
-        head = IsOfOtherLineage(head) ? head with { Cluster = default, From = default } : head;        // it must not count as the member with its id
+        var isStranger = head.Distrust is not null;
+        var hadStarted = Member is not null && (head.From.Value == 0 || IsOfOtherLineage(head));       // otherwise a stranger would have been refused
+        head = isStranger || IsOfOtherLineage(head) ? head with { Cluster = default, From = default } : head;      // it must not count as that member
         var isBulk = head.IsBulk;
         var reader = new PeerFrameReader(
             stream, isBulk ? BulkBufferBytes : PromptBufferBytes, head.Cluster.Value == 0 ? MaxUnidentifiedMessageBytes : PeerFrame.MaxBytes, shares: !isBulk);
@@ -211,7 +223,8 @@ internal sealed partial class PeerTransport : IPeerTransport, IPeerStreamServer,
         Began(head.From);
         try
         {
-            await ReadAsync(head, reader, inbound.Ended).ConfigureAwait(false);
+            var reading = isStranger ? ReadStrangerAsync(reader, hadStarted, inbound.Ended) : ReadAsync(head, reader, inbound.Ended);
+            await reading.ConfigureAwait(false);
         }
         catch (InvalidDataException wrong)
         {
@@ -251,7 +264,7 @@ internal sealed partial class PeerTransport : IPeerTransport, IPeerStreamServer,
     {
         // Member lists are asked and answered without ids, since the other side may be of another lineage.
         var (cluster, self, incarnation) = to.Value == 0 ? default : Identity;
-        var (lineage, basis) = Status?.Lineage.Tag ?? default;
+        var (lineage, basis) = to.Value == 0 ? default : Status?.Lineage.Tag ?? default;
         var head = new PeerStreamHead(kind, cluster, self, to) { Incarnation = incarnation, Lineage = lineage, LineageBasis = basis };
         var isRefused = false;
         try
@@ -263,15 +276,29 @@ internal sealed partial class PeerTransport : IPeerTransport, IPeerStreamServer,
             Endpoint.Tell(new RaftCommand.EtcdFound(url), ActorRefs.NoSender);
             throw;
         }
+        catch (IOException refused) when (refused.Message.Contains(OtherMember, StringComparison.Ordinal))
+        {
+            Endpoint.Tell(new PeerCommand.OtherMemberAt(url), ActorRefs.NoSender);
+            throw;
+        }
+        catch (IOException refused) when (refused is UntrustedListenerException || refused.Message.Contains(NoCredential, StringComparison.Ordinal))
+        {
+            if (kind == PeerStreamKind.Prompt)
+            {
+                await PingStrangerAsync(url, to, cancel).ConfigureAwait(false);
+            }
+
+            throw;
+        }
+        catch (IOException refused) when (to.Value != 0 && refused.Message.EndsWith(RemovedMember, StringComparison.Ordinal))
+        {
+            Endpoint.Tell(new PeerMessage.Removed { Cluster = cluster, From = to, To = self, Lineage = new LineageTag(lineage, basis) }, ActorRefs.NoSender);
+            throw;
+        }
         catch (IOException refused) when (RunningMember.In(refused.Message) is { } other && other.Member == self)
         {
             isRefused = true;
             Endpoint.Tell(new PeerCommand.Refused(to, other), ActorRefs.NoSender);
-            throw;
-        }
-        catch (IOException refused) when (refused.Message.Contains(OtherMember, StringComparison.Ordinal))
-        {
-            Endpoint.Tell(new PeerCommand.OtherMemberAt(url), ActorRefs.NoSender);
             throw;
         }
         finally
@@ -427,20 +454,24 @@ internal sealed partial class PeerTransport : IPeerTransport, IPeerStreamServer,
             unread += bytes.Length;
             if (unread > MaxUnreadBytes)
             {
-                // The endpoint's mailbox is unbounded, so nothing is read while the endpoint is behind. That applies backpressure to the sender.
-                var passed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                endpoint.Tell(new PeerCommand.Barrier(passed), ActorRefs.NoSender);
-                try
-                {
-                    await passed.Task.WaitAsync(EndpointTimeout, _clock, ended).ConfigureAwait(false);
-                }
-                catch (TimeoutException)
-                {
-                    throw new IOException($"this member did not process the stream's messages within {EndpointTimeout.TotalSeconds:0} s");
-                }
-
+                await WaitForEndpointAsync(ended).ConfigureAwait(false);
                 unread = 0;
             }
+        }
+    }
+
+    /// <summary>The endpoint's mailbox is unbounded, so nothing is read while the endpoint is behind. That applies backpressure to the sender.</summary>
+    private async Task WaitForEndpointAsync(CancellationToken ended)
+    {
+        var passed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Endpoint.Tell(new PeerCommand.Barrier(passed), ActorRefs.NoSender);
+        try
+        {
+            await passed.Task.WaitAsync(EndpointTimeout, _clock, ended).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw new IOException($"this member did not process the stream's messages within {EndpointTimeout.TotalSeconds:0} s");
         }
     }
 
@@ -486,6 +517,11 @@ internal sealed partial class PeerTransport : IPeerTransport, IPeerStreamServer,
 
         lock (_gate)
         {
+            if (head.IsUnproven)
+            {
+                return _heard.FindOther(head.From, head.Incarnation, MonotonicTime.Now(_clock));
+            }
+
             if (_heard.Instead(head.From, head.Incarnation, MonotonicTime.Now(_clock)) is { } other)
             {
                 return other;
@@ -536,6 +572,7 @@ internal sealed partial class PeerTransport : IPeerTransport, IPeerStreamServer,
 
     private void CheckTimeouts()
     {
+        OnCheck?.Invoke();
         foreach (var connection in _connections.Keys)
         {
             connection.CheckTimeouts();

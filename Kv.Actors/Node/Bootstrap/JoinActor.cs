@@ -24,8 +24,11 @@ internal sealed record JoinActorSetup(
     /// <summary>Gets the answers, and ends the wait if it refuses the start; null if an etcd counts as a silent member.</summary>
     public EtcdGuard? Etcd { get; init; }
 
-    /// <summary>Time that a running cluster has to answer after an etcd has.</summary>
-    public TimeSpan EtcdGrace { get; init; }
+    /// <summary>Gets the answers, and ends the wait if all of them ask for a credential.</summary>
+    public CredentialRefusals Refusals { get; } = new();
+
+    /// <summary>Time that a member has to send its list after an etcd has answered, or another member has refused.</summary>
+    public TimeSpan Grace { get; init; }
 }
 
 /// <summary>Asks the members of a cluster for the member list, on behalf of a joining member that does not know its own id yet.</summary>
@@ -53,7 +56,7 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
         Receive<Ask>(_ => AskAll());
         Receive<PeerMessage>(Handle);
         Receive<RaftCommand.EtcdFound>(NoteEtcd);
-        Receive<EtcdGraceOver>(_ => EndIfRefused());
+        Receive<GraceOver>(_ => EndIfRefused());
     }
 
     /// <inheritdoc/>
@@ -89,6 +92,13 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
         if (answer is not null)
         {
             _setup.Etcd?.Note(answer);
+            _setup.Refusals.Note(answer);
+        }
+
+        if (answer is { NeedsCredential: true })
+        {
+            StartGrace();
+            return;
         }
 
         if (message is PeerMessage.Ping { PeerUrls: [_, ..] urls } && _others.Count < _setup.Others.Count + _setup.MaxCallers
@@ -107,17 +117,26 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
     private void NoteEtcd(RaftCommand.EtcdFound found)
     {
         _setup.Etcd?.NoteEtcd(found.Url);
-        if (!Timers.IsTimerActive(EtcdGraceOver.Instance))
+        StartGrace();
+    }
+
+    private void StartGrace()
+    {
+        if (!Timers.IsTimerActive(GraceOver.Instance))
         {
-            Timers.StartSingleTimer(EtcdGraceOver.Instance, EtcdGraceOver.Instance, _setup.EtcdGrace);
+            Timers.StartSingleTimer(GraceOver.Instance, GraceOver.Instance, _setup.Grace);
         }
     }
 
     private void EndIfRefused()
     {
-        if (_setup.Etcd is { Refuses: true })
+        if (_setup.Etcd is { Refuses: true } || _setup.Refusals.AreUnanimous)
         {
             _setup.Answered.TrySetResult(null);
+        }
+        else
+        {
+            _setup.Refusals.Reset();
         }
     }
 
@@ -141,8 +160,8 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
         public static readonly Ask Instance = new();
     }
 
-    private sealed record EtcdGraceOver
+    private sealed record GraceOver
     {
-        public static readonly EtcdGraceOver Instance = new();
+        public static readonly GraceOver Instance = new();
     }
 }

@@ -72,7 +72,7 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
     /// <summary>Repeats a request until a message ends the wait or the timeout expires.</summary>
     /// <param name="isEnough">Whether a message ends the wait. Called for every message, on an actor's thread.</param>
     /// <returns>The member list that ended the wait; null if another kind of message did, or after the timeout.</returns>
-    /// <exception cref="InvalidDataException"><see cref="Etcd"/> refuses the start.</exception>
+    /// <exception cref="InvalidDataException"><see cref="Etcd"/> refuses the start, or the cluster asks for a credential.</exception>
     public async Task<PeerMessage.MemberListResponse?> AskAsync(PeerMessage.MemberListRequest ask, Predicate<PeerMessage> isEnough, TimeSpan timeout)
     {
         var setup = new JoinActorSetup(
@@ -80,25 +80,34 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
         {
             MaxCallers = AsksCallers ? settings.Peers.MaxUnknownMembers : 0,
             Etcd = Etcd,
-            EtcdGrace = ListenTime,
+            Grace = ListenTime,
         };
         var asking = system.ActorOf(ActorProps.Of(() => new JoinActor(setup)));        // unnamed: Akka frees the previous actor's name only later
         try
         {
             var answer = await setup.Answered.Task.WaitAsync(timeout, host.Clock).ConfigureAwait(false);
-            Etcd?.ThrowIfRefused();
+            ThrowIfRefused(setup.Refusals);
             Add(answer?.Members ?? []);
             return answer;
         }
         catch (TimeoutException)
         {
-            Etcd?.ThrowIfRefused();
+            ThrowIfRefused(setup.Refusals);
             return null;
         }
         finally
         {
             system.Stop(asking);
             await setup.Stopped.Task.WaitAsync(JoinTimeout, host.Clock).ConfigureAwait(false);
+        }
+    }
+
+    private void ThrowIfRefused(CredentialRefusals refusals)
+    {
+        Etcd?.ThrowIfRefused();
+        if (refusals.AreUnanimous)
+        {
+            throw new InvalidDataException(StartMessages.NeedsCredential(settings));
         }
     }
 }

@@ -235,7 +235,7 @@ internal static class SetAsideData
                 var isOwn = folder == directory.SnapPath || name.StartsWith(DataLayout.Prefix, StringComparison.Ordinal)
                     || name.Contains(".kvwal", StringComparison.Ordinal);
                 var stays = name is DataLayout.Format or DataLayout.Created or DataLayout.Identity or DataLayout.ForceDone or DataLayout.LogLock
-                    or DataLayout.PuttingBack or DataLayout.SettingAside or DataLayout.Recovering
+                    or DataLayout.PuttingBack or DataLayout.SettingAside or DataLayout.Recovering or DataLayout.Key
                     || name.EndsWith(DataDirectory.AsideSuffix, StringComparison.Ordinal);
                 if (isOwn && !stays && !name.EndsWith(".tmp", StringComparison.Ordinal) && disk.FileExists($"{folder}/{name}"))
                 {

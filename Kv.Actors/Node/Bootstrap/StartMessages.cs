@@ -42,6 +42,12 @@ internal static class StartMessages
         $"the cluster is already running, and this member cannot bootstrap it again. It is not in the cluster's member list: {Join(settings)}"
         + NotRestored(whyNotRestored);
 
+    /// <summary>The cluster is protected, and this process has no credential.</summary>
+    public static string NeedsCredential(KvSettings settings) =>
+        "the cluster has authentication or client certificates, and admits no process without a credential. "
+        + "Set ETCD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD_FILE to root's current password; it is sent only to the other members in --initial-cluster. "
+        + $"Without that password, remove the member that had this peer URL, if there is one, and add this one: {Join(settings)}";
+
     /// <summary>No member has answered a member that joins.</summary>
     public static string NoAnswer(IEnumerable<string> urls, string? whyNotRestored) =>
         "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "

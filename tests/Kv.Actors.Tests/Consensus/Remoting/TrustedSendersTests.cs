@@ -1,5 +1,6 @@
 using System.Net;
 using Kv.Actors.Remoting;
+using Kv.Actors.Settings;
 using Xunit;
 
 namespace Kv.Actors.Tests.Remoting;
@@ -25,4 +26,21 @@ public sealed class TrustedSendersTests
         Assert.Equal(isIn, refusal is null);
         Assert.True(isIn || refusal!.Contains("kv.akka.nodes", StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData("10.1.2.3", true)]
+    [InlineData("10.9.0.3", false)]                             // a member's address
+    public void A_protected_member_admits_a_stranger_only_at_a_listed_address(string from, bool isIn) =>
+        Assert.Equal(isIn, _trusted.WhyNot(Stranger(from)) is null);
+
+    [Fact]
+    public void The_default_addresses_admit_no_stranger_to_a_protected_member()
+    {
+        var trusted = new TrustedSenders(KvSettings.Read(ReferenceConfig.Load()).Akka.Nodes, static _ => true);
+
+        Assert.Contains("kv.akka.nodes", trusted.WhyNot(Stranger("127.0.0.1")), StringComparison.Ordinal);
+    }
+
+    private static PeerStreamHead Stranger(string from) =>
+        new(PeerStreamKind.Akka, default, default, default) { Remote = IPAddress.Parse(from), HasCertificate = true, Distrust = "no credential" };
 }
