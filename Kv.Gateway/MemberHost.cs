@@ -1,6 +1,8 @@
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
+using Kv.Gateway.Auth;
 using Kv.Gateway.Config;
 using Kv.Gateway.Hosting;
 using Kv.Gateway.Hosting.Discovery;
@@ -61,10 +63,9 @@ internal sealed class MemberHost : IAsyncDisposable
     /// <param name="startNode">Starts the node with the given services, in an actor system of the owner's choice.</param>
     public async Task StartAsync(Func<HostServices, Task<KvNode>> startNode)
     {
-        var peerLog = _setup.Logs.CreateLogger("peers");
         _setup.Node.Set(await startNode(HostServices.Real with
         {
-            Network = settings => PeerNetwork.Create(settings, _options, PeerPages.Create(_setup.Node, _setup.Metrics, peerLog), _setup.Metrics, peerLog),
+            Network = CreatePeerNetwork,
             WaitsForDirectory = _log.WaitingForDirectory,
             ReadStatefulSet = StatefulSetReader.OfPod.ReadAsync,
             OpenObjectStore = ObjectStores.Open,
@@ -174,6 +175,13 @@ internal sealed class MemberHost : IAsyncDisposable
                 await node.DisposeAsync().ConfigureAwait(false);
             }
         }
+    }
+
+    private PeerNetwork CreatePeerNetwork(KvSettings settings)
+    {
+        var log = _setup.Logs.CreateLogger("peers");
+        var logins = new PeerLogins(_options, settings.Auth.BcryptCost, new FailedLogins(log, _clock));
+        return PeerNetwork.Create(settings, _options, PeerPages.Create(_setup.Node, _setup.Metrics, log), logins, _setup.Metrics, log);
     }
 
     /// <summary>Starts the gateway in the background. It binds the metrics listeners at once, and the others when <see cref="ServeAsync"/> allows it.</summary>

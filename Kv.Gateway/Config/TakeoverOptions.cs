@@ -9,6 +9,10 @@ namespace Kv.Gateway.Config;
 /// <param name="PasswordFile">File whose first line is the user's password.</param>
 public sealed record TakeoverOptions(IReadOnlyList<KvUrl> Endpoints, string CaFile, string CertFile, string KeyFile, string User, string PasswordFile)
 {
+    /// <summary>Reads the user's password; empty without a user.</summary>
+    /// <exception cref="IOException">Its file cannot be read.</exception>
+    internal string ReadPassword() => User.Length > 0 ? File.ReadLines(PasswordFile).FirstOrDefault() ?? "" : "";
+
     /// <summary>Reads the flags.</summary>
     /// <param name="options">The result; null when nothing is to be taken over.</param>
     /// <returns>Null on success; otherwise the error.</returns>

@@ -4,6 +4,7 @@ using Kv.Gateway.Config;
 using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Peers;
+using Kv.Persistence.Io;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Gateway.Hosting;
@@ -29,7 +30,11 @@ internal static class ExitReport
         }
 
         var caller = settings with { ListenPeerUrls = [] };
-        await using var network = new PeerNetwork(caller, new ListenSockets(false, false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System);
+        using var key = await TryReadKeyAsync(settings.DataDir).ConfigureAwait(false);
+        await using var network = new PeerNetwork(caller, new ListenSockets(false, false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System)
+        {
+            OwnKey = key,
+        };
         using var deadline = new CancellationTokenSource(_timeout);
         var notice = ExitNotices.Format(own.Distinct(), reason);
 
@@ -41,6 +46,19 @@ internal static class ExitReport
         {
             await network.PostAsync(url, ExitNotices.Path, notice, deadline.Token).ConfigureAwait(false);
             deadline.CancelAfter(_timeoutAfterFirst);
+        }
+    }
+
+    /// <summary>Returns null if the data directory is the reason for the exit, or its disk hangs. A protected member then refuses the report.</summary>
+    private static async Task<PeerKey?> TryReadKeyAsync(string dataDir)
+    {
+        try
+        {
+            return await Task.Run(() => PeerKey.TryRead(PhysicalDisk.Instance, dataDir)).WaitAsync(_timeoutAfterFirst).ConfigureAwait(false);
+        }
+        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            return null;
         }
     }
 

@@ -103,7 +103,7 @@ internal sealed class FormerPeers : IAsyncDisposable
     {
         if (members.Cluster is not { } cluster)
         {
-            return members.Body.StartsWith(PeerPages.Starting, StringComparison.Ordinal)
+            return members.Body.StartsWith(PeerNetwork.Starting, StringComparison.Ordinal)
                 ? new PeerReport(PeerState.Leaderless, "is starting")
                 : new PeerReport(PeerState.Gone, $"does not answer: another server responds at its URL, with status {(int)members.Status}");
         }

@@ -20,6 +20,7 @@ internal sealed record BrokenLink(string From, string To, string Url, LinkCause 
         (LinkCause.Slow, [SlowLink]),
         (LinkCause.LargePackets, [LargePackets]),
         (LinkCause.OtherCluster, [PeerTransport.OtherCluster]),
+        (LinkCause.Credential, [PeerTransport.NoCredential, PeerGuard.WrongListener]),
         (LinkCause.OwnCertificate, ["own certificate", "has no peer certificate", "cannot be read", "cannot read the certificate"]),
         (LinkCause.Tls, ["tls: ", "x509: ", "certificate", "SSL Handshake failed", "SSL routines", "corrupted frame"]),
         (LinkCause.OtherServer, [": 412 ", ": 404 ", "an etcd answers", "invalid status line"]),

@@ -34,6 +34,10 @@ internal enum LinkCause
     [JsonStringEnumMemberName("other-server")]
     OtherServer,
 
+    /// <summary>One of the two has not proved its key to the other.</summary>
+    [JsonStringEnumMemberName("credential")]
+    Credential,
+
     [JsonStringEnumMemberName("other-cluster")]
     OtherCluster,
 

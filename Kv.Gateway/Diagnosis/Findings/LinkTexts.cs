@@ -32,6 +32,7 @@ internal static class LinkTexts
         LinkCause.LargePackets => "the network drops large packets",
         LinkCause.OtherServer => "another member or service answers at its peer URL",
         LinkCause.OtherCluster => "a member of another cluster answers at its peer URL",
+        LinkCause.Credential => "one of the two cannot prove that it is a member",
         LinkCause.OwnCertificate => "the caller's own peer certificate is unusable",
         LinkCause.Tls => "the TLS handshake fails",
         LinkCause.Scheme => "its listener and its peer URL in the list of members differ in http and https",
@@ -54,6 +55,8 @@ internal static class LinkTexts
         LinkCause.OtherServer => "Check that the process there has this member's data directory, and that the URL has its peer port. "
             + $"Keep any data that you find there. {WrongUrl}",
         LinkCause.OtherCluster => $"Clients that use that address write to the other cluster. {Rejoin} {WrongUrl}",
+        LinkCause.Credential => "Check that the process at that URL has the member's data directory, and that it does not run release 0.5.0. "
+            + "A member that has lost its data or its key needs root's current password in ETCD_ROOT_PASSWORD.",
         LinkCause.OwnCertificate or LinkCause.Tls => "Correct the peer certificate or the CA file that the error concerns; new files need no restart. "
             + "Also check that the members agree on the TLS version and the time, and that --cipher-suites suits the certificates' keys.",
         LinkCause.Scheme => "Flags do not change the list of members. Restart the called member with the scheme of that URL in --listen-peer-urls, "

@@ -5,6 +5,7 @@ using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Peers;
 
 namespace Kv.Gateway.Http;
 
@@ -14,10 +15,30 @@ namespace Kv.Gateway.Http;
 /// <param name="version">Handles <c>/version</c>.</param>
 internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, RequestDelegate version)
 {
-    /// <summary>The response of all pages while the node starts.</summary>
-    public const string Starting = "etcdserver: server is starting\n";
-
     private const string Json = "application/json", Promote = "/members/promote/";
+
+    /// <summary>The pages that need the node. The promotion's path ends in a member's id.</summary>
+    private static readonly Dictionary<string, Func<PeerPages, HttpContext, KvNode, Task>> _ofNode = new()
+    {
+        ["/version"] = static (pages, context, _) => pages.VersionAsync(context),
+        ["/health"] = static (pages, context, _) => pages.HealthAsync(context),
+        ["/members"] = static (_, context, node) => MembersAsync(context, node),
+        ["/members/hashkv"] = static (_, context, node) => HashKvAsync(context, node),
+        ["/downgrade/enabled"] = static (_, context, node) => DowngradeAsync(context, node),
+        [Promote] = static (_, context, node) => PromoteAsync(context, node, context.Request.Path.Value![Promote.Length..]),
+    };
+
+    /// <summary>The pages that are served while the node starts.</summary>
+    private static readonly Dictionary<string, RequestDelegate> _withoutNode = new()
+    {
+        ["/raft/probing"] = ProbeAsync,
+        ["/raft"] = RequireUpgradeAsync,
+        ["/akka"] = RequireUpgradeAsync,
+    };
+
+    /// <summary>All paths at a peer URL, and whether a protected member serves them without a credential.</summary>
+    public static IEnumerable<(string Path, bool IsPublic)> Routes =>
+        _ofNode.Keys.Concat(_withoutNode.Keys).Concat([ExitNotices.Path, KeySurvey.Path]).Select(static path => (path, PeerNetwork.IsPublic(path)));
 
     /// <summary>Creates the handler for the pages of a member.</summary>
     public static RequestDelegate Create(NodeHandle node, NodeMetrics metrics, ILogger log)
@@ -29,36 +50,30 @@ internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, Requ
     public Task Answer(HttpContext context)
     {
         var path = context.Request.Path.Value ?? "";
-        if (path == "/raft/probing")
+        if (_withoutNode.TryGetValue(path, out var answer))
         {
-            return TextResponses.Write(
-                context, 200, TextResponses.Text,
-                $"{{\"OK\":true,\"Now\":\"{DateTime.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'", CultureInfo.InvariantCulture)}\"}}\n");
-        }
-
-        if (path is "/raft" or "/akka")
-        {
-            return TextResponses.Write(
-                context, StatusCodes.Status426UpgradeRequired, TextResponses.Text,
-                "this endpoint is for members and needs an HTTP/1.1 upgrade\n", noSniff: true);
+            return answer(context);
         }
 
         if (node() is not { } started)
         {
-            return TextResponses.Write(context, StatusCodes.Status503ServiceUnavailable, TextResponses.Text, Starting, noSniff: true);
+            return TextResponses.Write(context, StatusCodes.Status503ServiceUnavailable, TextResponses.Text, PeerNetwork.Starting, noSniff: true);
         }
 
-        return path switch
-        {
-            "/version" => version(context),
-            "/health" => health(context),
-            "/members" => MembersAsync(context, started),
-            "/members/hashkv" => HashKvAsync(context, started),
-            "/downgrade/enabled" => DowngradeAsync(context, started),
-            _ when path.StartsWith(Promote, StringComparison.Ordinal) => PromoteAsync(context, started, path[Promote.Length..]),
-            _ => TextResponses.NotFound(context),
-        };
+        var route = path.StartsWith(Promote, StringComparison.Ordinal) ? Promote : path;
+        return _ofNode.TryGetValue(route, out var page) ? page(this, context, started) : TextResponses.NotFound(context);
     }
+
+    private static Task ProbeAsync(HttpContext context) => TextResponses.Write(
+        context, 200, TextResponses.Text,
+        $"{{\"OK\":true,\"Now\":\"{DateTime.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'", CultureInfo.InvariantCulture)}\"}}\n");
+
+    private static Task RequireUpgradeAsync(HttpContext context) => TextResponses.Write(
+        context, StatusCodes.Status426UpgradeRequired, TextResponses.Text, "this endpoint is for members and needs an HTTP/1.1 upgrade\n", noSniff: true);
+
+    private Task VersionAsync(HttpContext context) => version(context);
+
+    private Task HealthAsync(HttpContext context) => health(context);
 
     private static Task MembersAsync(HttpContext context, KvNode node)
     {

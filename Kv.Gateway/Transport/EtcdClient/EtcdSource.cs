@@ -42,7 +42,7 @@ internal sealed class EtcdSource : IDisposable
             CertFile = options.CertFile,
             KeyFile = options.KeyFile,
             User = options.User,
-            Password = options.User.Length > 0 ? File.ReadLines(options.PasswordFile).FirstOrDefault() ?? "" : "",
+            Password = options.ReadPassword(),
         },
         new Uri(endpoint.ToString()),
         clock).ConfigureAwait(false));

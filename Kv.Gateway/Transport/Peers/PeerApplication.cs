@@ -14,7 +14,7 @@ namespace Kv.Gateway.Peers;
 /// <summary>Serves the peer URLs: streams at <c>/raft</c> and <c>/akka</c>, and HTTP endpoints at all other paths.</summary>
 /// <remarks>
 /// A stream starts as an HTTP/1.1 upgrade request. It has the headers of etcd's own streams, which name the cluster and the members, and a
-/// <see cref="HandshakeChecksum"/>.
+/// <see cref="HandshakeChecksum"/>. Members add a <see cref="KeyHandshake"/>.
 /// </remarks>
 internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate pages, RejectedConnections rejected, ChecksumMismatches mismatches)
     : IHttpApplication<HttpContext>
@@ -31,8 +31,16 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
     /// <summary>The names in the Upgrade header, in the order of <see cref="PeerStreamKind"/>.</summary>
     private static readonly string[] _protocols = ["kv-raft-prompt", "kv-raft-bulk", "kv-akka", "kv-raft-prompt-reversed", "kv-raft-bulk-reversed"];
 
+    private static readonly TimeSpan _proofTimeout = TimeSpan.FromSeconds(4);
+
     /// <summary>The headers in a request's checksum. This list is part of the protocol: a new header needs a checksum of its own.</summary>
-    private static readonly string[] _checksummedHeaders = ["Upgrade", ClusterHeader, FromHeader, ToHeader, RunHeader, LineageHeader, BasisHeader];
+    public static IReadOnlyList<string> HeadHeaders { get; } = ["Upgrade", ClusterHeader, FromHeader, ToHeader, RunHeader, LineageHeader, BasisHeader];
+
+    /// <summary>Checks the callers' credentials; null in a process without a member.</summary>
+    public PeerGuard? Guard { get; init; }
+
+    /// <summary>Refuses web pages; null in a process without a member.</summary>
+    public BrowserGuard? Browsers { get; init; }
 
     /// <summary>Returns the path at which a kind of stream is requested.</summary>
     public static string PathOf(PeerStreamKind kind) => kind == PeerStreamKind.Akka ? AkkaPath : RaftPath;
@@ -54,7 +62,7 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
         headers.Add(RunHeader, head.Incarnation.ToString(CultureInfo.InvariantCulture));
         headers.Add(LineageHeader, head.Lineage.ToString("x", CultureInfo.InvariantCulture));
         headers.Add(BasisHeader, head.LineageBasis.ToString("x", CultureInfo.InvariantCulture));
-        var checksum = HandshakeChecksum.OfRequest(PathOf(head.Kind), _checksummedHeaders.Select(name => headers.NonValidated[name].ToString()));
+        var checksum = HandshakeChecksum.OfRequest(PathOf(head.Kind), HeadHeaders.Select(name => headers.NonValidated[name].ToString()));
         HandshakeChecksum.Write(checksum, headers.Add);
         return checksum;
     }
@@ -68,11 +76,13 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
     }
 
     /// <inheritdoc/>
-    public Task ProcessRequestAsync(HttpContext context)
+    public Task ProcessRequestAsync(HttpContext context) => Browsers is null ? ServeAsync(context) : Browsers.Use(ServeAsync)(context);
+
+    private Task ServeAsync(HttpContext context)
     {
         var path = context.Request.Path.Value ?? "";
         string ReadHeader(string name) => context.Request.Headers[name].ToString();
-        var checksum = HandshakeChecksum.OfRequest(path, _checksummedHeaders.Select(ReadHeader));
+        var checksum = HandshakeChecksum.OfRequest(path, HeadHeaders.Select(ReadHeader));
         var check = HandshakeChecksum.Verify(checksum, ReadHeader);
         if (check == HandshakeCheck.Mismatch && !HasLostUpgrade(context.Request))
         {
@@ -104,7 +114,10 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
             HasCertificate = context.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is not null,
         };
 
-        if (streams.WhyNot(head) is { } wrong)
+        var handshake = KeyHandshake.Read(context.Request);
+        var caller = Guard is null ? null : await Guard.CheckCallerAsync(context, head, handshake).ConfigureAwait(false);
+        head = caller?.Head ?? head;
+        if ((caller?.Postponed ?? streams.WhyNot(head)) is { } wrong)
         {
             await RefuseAsync(context, wrong, checksum).ConfigureAwait(false);
             return;
@@ -117,12 +130,45 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
 
         context.Response.Headers.Upgrade = context.Request.Headers.Upgrade;
         WriteChecksum(context.Response, checksum, StatusCodes.Status101SwitchingProtocols, []);
+        var nonce = Guard is null ? null : handshake.Answer(context.Response, Guard.Key, StatusCodes.Status101SwitchingProtocols, []);
         var upgraded = await upgrade.UpgradeAsync().ConfigureAwait(false);
         await using (upgraded.ConfigureAwait(false))
         {
+            if (nonce is not null && !await IsProvedAsync(context, handshake, upgraded, nonce).ConfigureAwait(false))
+            {
+                return;
+            }
+
+            var proven = head with { IsUnproven = false };
+            if (head.IsUnproven && streams.WhyNot(proven) is not null)
+            {
+                return;                                        // another process has come first; the next call gets the reason
+            }
+
             var remote = RemoteOf(context);
             var stream = checksum.Length == 0 ? upgraded : mismatches.Watch(upgraded, head.Kind, remote, head.From);
-            await streams.ServeAsync(head, stream, remote, context.RequestAborted).ConfigureAwait(false);
+            using var watched = caller is { Head.Distrust: null } ? Guard!.Watch(upgraded, caller.IsAccepted, context.Abort) : null;
+            await streams.ServeAsync(proven, stream, remote, context.RequestAborted).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<bool> IsProvedAsync(HttpContext context, KeyHandshake handshake, Stream stream, string nonce)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        deadline.CancelAfter(_proofTimeout);
+        try
+        {
+            var isProved = await handshake.IsProvedAsync(stream, nonce, deadline.Token).ConfigureAwait(false);
+            if (!isProved)
+            {
+                rejected.Log(RemoteOf(context), "the caller's signature does not match the key that it has named");
+            }
+
+            return isProved;
+        }
+        catch (Exception ended) when (ended is IOException or OperationCanceledException)
+        {
+            return false;                                      // the caller has not accepted this member, or has left
         }
     }
 
@@ -133,6 +179,11 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
         context.Response.Headers.Connection = "close";
         var body = Encoding.UTF8.GetBytes(why + "\n");
         WriteChecksum(context.Response, checksum, Status, body);
+        if (Guard is not null)
+        {
+            KeyHandshake.Read(context.Request).Answer(context.Response, Guard.Key, Status, body);
+        }
+
         return TextResponses.Write(context, Status, TextResponses.Text, body, noSniff: true);
     }
 

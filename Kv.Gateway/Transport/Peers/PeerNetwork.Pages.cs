@@ -2,20 +2,27 @@ using System.Net;
 using System.Text;
 using Kv.Actors.Remoting;
 using Kv.Gateway.Config;
+using Kv.Gateway.Http;
 
 namespace Kv.Gateway.Peers;
 
-/// <content>Requests for the pages at another member's peer URL.</content>
+/// <content>The pages at this member's peer URLs, and requests for those of another member.</content>
 internal sealed partial class PeerNetwork
 {
     /// <summary>The error for a stream that does not reach a member whose pages do.</summary>
     public const string HttpProxy = "an HTTP proxy between the members does not pass the upgrade of the connection: "
         + "let it forward this port as TCP (for Istio, set appProtocol: tcp on the Service's port)";
 
+    /// <summary>The response of all pages while the node starts.</summary>
+    public const string Starting = "etcdserver: server is starting\n";
+
     public const string ClientPort = "this is a member's port for clients, not for peers";
 
     /// <summary>The part of a page that is read. The server may not be a member, and its page may have any length.</summary>
-    private const int MaxPageBytes = 4096;
+    private const int MaxPageBytes = 4096, MaxKeysBytes = 16 * 1024;
+
+    /// <summary>Whether a protected member serves a path without a credential. Such a page has no data and changes nothing.</summary>
+    public static bool IsPublic(string path) => path is "/version" or "/health" or "/raft/probing" or "/raft" or "/akka" or KeySurvey.Path;
 
     /// <summary>Requests a page with this member's peer certificate.</summary>
     /// <param name="url">A peer URL.</param>
@@ -27,6 +34,34 @@ internal sealed partial class PeerNetwork
 
     /// <summary>Sends a text to a page, in the way of <see cref="GetPageAsync"/>.</summary>
     public Task PostAsync(string url, string path, string text, CancellationToken cancel) => RequestAsync(url, path, text, cancel);
+
+    /// <summary>Serves a request that is not for a stream.</summary>
+    private async Task ServePageAsync(HttpContext context)
+    {
+        var path = context.Request.Path.Value ?? "";
+        var answering = path switch
+        {
+            _ when Guard is { } guard && !IsPublic(path) && !await guard.AllowsPageAsync(context).ConfigureAwait(false) => RefusePageAsync(context, guard),
+            KeySurvey.Path when Guard is { } guard => guard.AnswerKeysAsync(context),
+            ExitNotices.Path => Exits.ReceiveAsync(context),
+            _ => _pages(context),
+        };
+        await answering.ConfigureAwait(false);
+    }
+
+    /// <summary>The refusal names the cluster, as every response to a client does. <c>kvactors recover</c> needs no more.</summary>
+    private static Task RefusePageAsync(HttpContext context, PeerGuard guard)
+    {
+        if (guard.Member is not { } member)
+        {
+            return TextResponses.Write(context, StatusCodes.Status503ServiceUnavailable, TextResponses.Text, Starting, noSniff: true);
+        }
+
+        const string Text = "This page needs a peer certificate, or an administrator's name and password in Basic authentication.\n";
+        context.Response.Headers["X-Etcd-Cluster-Id"] = member.Status.Cluster.ToString();
+        context.Response.Headers.WWWAuthenticate = "Basic realm=\"kvactors\"";
+        return TextResponses.Write(context, StatusCodes.Status401Unauthorized, TextResponses.Text, Text, noSniff: true);
+    }
 
     private async Task<PeerPage> RequestAsync(string url, string path, string? text, CancellationToken cancel)
     {
@@ -42,14 +77,24 @@ internal sealed partial class PeerNetwork
             request.Content = new StringContent(text);
         }
 
+        KeyHandshake? handshake = null;
+        if (OwnKey is { } own && path is KeySurvey.Path or ExitNotices.Path)
+        {
+            handshake = KeyHandshake.Begin(request, own, url);
+            handshake.SignPageRequest(request, own);
+        }
+
         try
         {
             using var response = await _client.SendAsync(request, cancel).ConfigureAwait(false);
             var content = await response.Content.ReadAsStreamAsync(cancel).ConfigureAwait(false);
-            var body = new byte[MaxPageBytes];
+            var body = new byte[path == KeySurvey.Path ? MaxKeysBytes : MaxPageBytes];
             var length = await content.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
             var cluster = response.Headers.TryGetValues("X-Etcd-Cluster-ID", out var values) ? values.First() : null;
-            return new PeerPage(response.StatusCode, cluster, Encoding.UTF8.GetString(body, 0, length));
+            return new PeerPage(response.StatusCode, cluster, Encoding.UTF8.GetString(body, 0, length))
+            {
+                Key = handshake?.VerifyAnswer(response, body.AsSpan(0, length)) ?? "",
+            };
         }
         catch (HttpRequestException failure)
         {

@@ -2,10 +2,12 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Kv.Actors.Membership;
 using Kv.Actors.Metrics;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
 using Kv.Gateway.Config;
+using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;
 using Kv.Gateway.Tls;
@@ -63,7 +65,7 @@ internal sealed partial class PeerNetwork : IPeerNetwork
         (_settings, _sockets, _clock) = (settings, sockets, clock);
         _urls = [.. settings.ListenPeerUrls.Select(Parse)];
         Exits = new ExitNotices(clock);
-        _pages = context => context.Request.Path.Value == ExitNotices.Path ? Exits.ReceiveAsync(context) : pages(context);
+        _pages = pages;
         _rejected = new RejectedConnections(log.PeerRejected, clock);
         _mismatches = mismatches ?? new ChecksumMismatches(log, counter: null, clock);
         _from = settings.ConnectsFromAdvertised
@@ -92,15 +94,31 @@ internal sealed partial class PeerNetwork : IPeerNetwork
     }
 
     /// <summary>Creates the network of a node, with etcd's peer endpoints.</summary>
-    public static PeerNetwork Create(KvSettings settings, KvServerOptions options, RequestDelegate pages, NodeMetrics metrics, ILogger log)
+    /// <param name="logins">Disposed with the network.</param>
+    public static PeerNetwork Create(KvSettings settings, KvServerOptions options, RequestDelegate pages, IPeerLogins logins, NodeMetrics metrics, ILogger log)
     {
         var mismatches = new ChecksumMismatches(log, metrics.Peers.ChecksumMismatches, TimeProvider.System);
-        var network = new PeerNetwork(settings, ListenSockets.Of(options), pages, log, TimeProvider.System, mismatches);
+        var network = new PeerNetwork(settings, ListenSockets.Of(options), pages, log, TimeProvider.System, mismatches)
+        {
+            Guard = new PeerGuard(settings, options, logins, TimeProvider.System),
+            Browsers = BrowserGuard.Of(options),
+        };
         network._certificates?.PublishEnds(metrics, "peer");
         return network;
     }
 
     public ExitNotices Exits { get; }
+
+    /// <summary>The key that this process proves; null for one that is no member.</summary>
+    public PeerKey? OwnKey { get => field ?? Guard?.Key; init; }
+
+    /// <inheritdoc/>
+    string IPeerNetwork.Key => OwnKey?.Fingerprint ?? ClusterMember.NoKey;
+
+    /// <summary>Null in a process without a member.</summary>
+    private PeerGuard? Guard { get; init; }
+
+    private BrowserGuard? Browsers { get; init; }
 
     /// <summary>Null until a URL has needed them.</summary>
     public TlsCertificates? Certificates => _certificates;
@@ -139,9 +157,11 @@ internal sealed partial class PeerNetwork : IPeerNetwork
             new SocketTransportFactory(Options.Create(sockets), NullLoggerFactory.Instance), _ => reserve,
             from => _rejected.Log($"{from}", "too few file handles are left"));
         _server = new KestrelServer(Options.Create(options), listeners, NullLoggerFactory.Instance);
+        Guard?.Start(streams, (url, cancel) => GetPageAsync(url, KeySurvey.Path, cancel));
+        var application = new PeerApplication(streams, ServePageAsync, _rejected, _mismatches) { Guard = Guard, Browsers = Browsers };
         try
         {
-            await _server.StartAsync(new PeerApplication(streams, _pages, _rejected, _mismatches), CancellationToken.None).ConfigureAwait(false);
+            await _server.StartAsync(application, CancellationToken.None).ConfigureAwait(false);
         }
         catch (IOException failure)
         {
@@ -164,6 +184,7 @@ internal sealed partial class PeerNetwork : IPeerNetwork
 
         using var request = CreateRequest(target, PeerApplication.PathOf(head.Kind));
         var checksum = PeerApplication.Write(request.Headers, head);
+        var call = Guard?.BeginCall(request, url, target.IsTls, head);
         try
         {
             var response = await _client.SendAsync(request, cancel).ConfigureAwait(false);
@@ -171,6 +192,7 @@ internal sealed partial class PeerNetwork : IPeerNetwork
             {
                 var hasChecksums = VerifyResponse(response, [], checksum, url, head);
                 var stream = await response.Content.ReadAsStreamAsync(cancel).ConfigureAwait(false);
+                await (Guard?.OpenAsync(call!, response, stream, cancel) ?? Task.CompletedTask).ConfigureAwait(false);
                 return hasChecksums ? _mismatches.Watch(stream, head.Kind, url, head.To) : stream;
             }
 
@@ -179,7 +201,9 @@ internal sealed partial class PeerNetwork : IPeerNetwork
                 var body = await response.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false);
                 VerifyResponse(response, body, checksum, url, head);   // some reasons make this member stop
                 var cause = await ExplainRefusalAsync(url, response.StatusCode, body, cancel).ConfigureAwait(false);
-                throw new IOException($"{url}: {(int)response.StatusCode} {cause}");
+                var error = $"{url}: {(int)response.StatusCode} {cause}";
+                var isBelieved = Guard is null || await Guard.BelievesAsync(call!, response, body, cancel).ConfigureAwait(false);
+                throw isBelieved ? new IOException(error) : new UntrustedListenerException(error);
             }
         }
         catch (Exception failure) when (failure is HttpRequestException or AuthenticationException or SocketException)
@@ -200,6 +224,10 @@ internal sealed partial class PeerNetwork : IPeerNetwork
         }
 
         _client.Dispose();
+        if (Guard is not null)
+        {
+            await Guard.DisposeAsync().ConfigureAwait(false);
+        }
     }
 
     /// <summary>Creates a GET request for a path, with its query, at a peer URL.</summary>

@@ -7,6 +7,9 @@ namespace Kv.Gateway.Peers;
 /// <param name="Cluster">The cluster id in its header, in hex; null without one.</param>
 internal sealed record PeerPage(HttpStatusCode Status, string? Cluster, string Body)
 {
+    /// <summary>The key that the server has proved; empty if it has none, or was not asked for it.</summary>
+    public string Key { get; init; } = "";
+
     /// <summary>Returns a text field of the body; null if the body is not a JSON object with that field.</summary>
     public string? Field(string name)
     {

@@ -2,6 +2,8 @@ using Kv.Actors.Bootstrap;
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Settings;
+using Kv.Gateway.Auth;
 using Kv.Gateway.Config;
 using Kv.Gateway.Http;
 using Kv.Gateway.Peers;
@@ -14,11 +16,12 @@ using Xunit;
 namespace Kv.Gateway.Tests.Peers;
 
 /// <summary>Runs the members a, b and c in this process, with the product's peer network and without client ports.</summary>
+/// <remarks>The processes d, e and f have ports too, but are no initial members.</remarks>
 internal sealed class PeerCluster : IAsyncDisposable
 {
     private static readonly string[] _names = ["a", "b", "c"];
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-peers-").FullName;
-    private readonly Dictionary<string, int> _ports = _names.ToDictionary(static name => name, static _ => FreePorts.Next());
+    private readonly Dictionary<string, int> _ports = _names.Concat(["d", "e", "f"]).ToDictionary(static name => name, static _ => FreePorts.Next());
     private readonly Dictionary<string, KvNode> _nodes = [];
     private readonly string _scheme;
 
@@ -54,17 +57,22 @@ internal sealed class PeerCluster : IAsyncDisposable
     ];
 
     /// <summary>Starts a member, and does not wait for a leader.</summary>
-    public async Task<KvNode> StartAsync(string name, params string[] flags)
+    public Task<KvNode> StartAsync(string name, params string[] flags) => StartWithPasswordAsync(name, password: null, flags);
+
+    /// <summary>Starts a member that has a root password as its credential. The password does not enable authentication.</summary>
+    public async Task<KvNode> StartWithPasswordAsync(string name, string? password, params string[] flags)
     {
-        var resolved = ConfigSources.Resolve([.. FlagsOf(name), .. TlsFlags, .. flags], new Dictionary<string, string>(), File.ReadAllText);
+        Dictionary<string, string> variables = password is null ? [] : new() { ["ETCD_ROOT_PASSWORD"] = password };
+        var resolved = ConfigSources.Resolve([.. FlagsOf(name), .. TlsFlags, .. flags], variables, File.ReadAllText);
         var options = Assert.IsType<ConfigResult.Run>(resolved).Options;
         var handle = new NodeHandle();
         var metrics = new NodeMetrics(new MetricsRegistry());
         var pages = PeerPages.Create(handle, metrics, NullLogger.Instance);
+        var logins = new PeerLogins(options, AuthSettings.MinBcryptCost, new FailedLogins(NullLogger.Instance, TimeProvider.System));
         var host = HostServices.Real with
         {
             Disk = new UnsyncedDisk(PhysicalDisk.Instance),
-            Network = settings => PeerNetwork.Create(settings, options, pages, metrics, NullLogger.Instance),
+            Network = settings => PeerNetwork.Create(settings, options, pages, logins, metrics, NullLogger.Instance),
         };
         var node = await KvNode.StartAsync([options.HoconOverlay, options.HoconText, "akka { loglevel = OFF, stdout-loglevel = OFF }"], metrics, host);
         handle.Set(node);
