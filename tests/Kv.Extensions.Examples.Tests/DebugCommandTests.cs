@@ -48,17 +48,16 @@ public sealed class DebugCommandTests : IDisposable
     [Fact]
     public async Task A_web_project_that_references_our_projects_builds_with_its_own_static_files()
     {
-        var manifest = await RunAsync($"""
-            exec 3>&1 >&2
+        await RunAsync($"""
             dotnet new web -n Site --no-restore
             mkdir Site/wwwroot
             echo hello > Site/wwwroot/hello.txt
             dotnet add Site reference '{ReleaseFolder.Root}/clients/Kv.Hosting' '{ReleaseFolder.Root}/Kv.Gateway'
             dotnet build Site
-            cat Site/bin/Debug/net*/Site.staticwebassets.endpoints.json >&3
             """);
 
-        Assert.Contains("hello.txt", manifest, StringComparison.Ordinal);
+        var manifest = Directory.GetFiles(Path.Combine(_folder.FullName, "Site", "bin"), "Site.staticwebassets.endpoints.json", SearchOption.AllDirectories);
+        Assert.Contains("hello.txt", await File.ReadAllTextAsync(Assert.Single(manifest)), StringComparison.Ordinal);
     }
 
     /// <summary>Finds the command with which a page runs a project, without its comment.</summary>
