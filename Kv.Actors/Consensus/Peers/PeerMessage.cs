@@ -81,7 +81,7 @@ public abstract record PeerMessage
 
     /// <summary>A joining member's request for the cluster's member list.</summary>
     /// <param name="PeerUrls">URLs for the answer.</param>
-    /// <param name="Number">Identifies the request: the incarnation of the requesting member.</param>
+    /// <param name="Number">Identifies the request.</param>
     public sealed record MemberListRequest(ImmutableArray<string> PeerUrls, ulong Number) : PeerMessage
     {
         /// <summary>Whether the member at these URLs has no usable data and asks to be readmitted under a new id.</summary>

@@ -33,7 +33,7 @@ internal sealed record JoinActorSetup(
 
 /// <summary>Asks the members of a cluster for the member list, on behalf of a joining member that does not know its own id yet.</summary>
 /// <remarks>
-/// Until the node starts, this actor is the transport's endpoint. It drops late answers to an earlier incarnation, because they may predate the removal of
+/// Until the node starts, this actor is the transport's endpoint. It drops late answers to an earlier start, because they may predate the removal of
 /// the previous member at this URL.
 /// </remarks>
 internal sealed class JoinActor : HandlerActor, IWithTimers
@@ -101,7 +101,9 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
             return;
         }
 
-        if (message is PeerMessage.Ping { PeerUrls: [_, ..] urls } && _others.Count < _setup.Others.Count + _setup.MaxCallers
+        // A stranger's list could lead this member into another cluster, so a stranger is asked only if there is no member to ask.
+        var mayAsk = !message.IsFromStranger || _setup.Others.Count == 0;
+        if (mayAsk && message is PeerMessage.Ping { PeerUrls: [_, ..] urls } && _others.Count < _setup.Others.Count + _setup.MaxCallers
             && !_others.Exists(other => other.Member.IsAt(urls)))
         {
             Connect(new InitialMember("", urls));

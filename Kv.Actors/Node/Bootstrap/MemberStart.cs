@@ -135,7 +135,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         }
     }
 
-    /// <summary>Begins an incarnation, whose number is sent with the requests to other members, and marks <c>--force-new-cluster</c> as done.</summary>
+    /// <summary>Begins an incarnation, and marks <c>--force-new-cluster</c> as done.</summary>
     private void BeginWithoutData()
     {
         var run = BeginIncarnation(isFirst: true);

@@ -17,6 +17,9 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
 
     private readonly List<InitialMember> _others = [.. settings.InitialMembers.Where(member => member.Name != settings.Name)];
 
+    /// <summary>Random, so that only a process that is asked can answer.</summary>
+    private readonly ulong _number = NewIdentity.DrawLineageNumber(host.Seed, default, incarnation);
+
     /// <summary>The members that are asked.</summary>
     public IReadOnlyList<InitialMember> Others => _others;
 
@@ -33,7 +36,7 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
     public EtcdGuard? Etcd { get; init; }
 
     /// <summary>The request for the member list, without options.</summary>
-    public PeerMessage.MemberListRequest Question => new([.. settings.AdvertisePeerUrls], incarnation.Value);
+    public PeerMessage.MemberListRequest Question => new([.. settings.AdvertisePeerUrls], _number);
 
     /// <summary>Asks these members too from now on.</summary>
     public void Add(IEnumerable<ClusterMember> members)

@@ -142,14 +142,28 @@ public sealed class ProtectedJoinTests : IAsyncDisposable
         Assert.False(KvNode.HasIdentity(_cluster.PathOf("c")));
     }
 
+    [Fact]
+    public async Task A_member_with_a_password_does_not_join_another_cluster_that_calls_it()
+    {
+        await _cluster.ServeAsync("a", "b", "c");
+        await AddLearnerAsync("d");
+        string[] flags = ["--manage-members", $"--initial-cluster=d={_cluster.UrlOf("d")},e={_cluster.UrlOf("e")}", "--initial-cluster-state=existing"];
+
+        var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => _cluster.StartWithPasswordAsync("d", Password, flags));
+
+        Assert.Contains("cannot fetch cluster info", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private Task AddLearnerAsync(string name) => Eventually.HoldsAsync(async () =>
+    {
+        await _cluster["a"].Membership.AddAsync([_cluster.UrlOf(name)], isLearner: true);
+        return _cluster["a"].PublishedState.Current.Members.Count == 4;
+    });
+
     /// <summary>Adds a voter through a learner, so that the cluster keeps its majority.</summary>
     private async Task<KvNode> AddAsync(string name)
     {
-        await Eventually.HoldsAsync(async () =>
-        {
-            await _cluster["a"].Membership.AddAsync([_cluster.UrlOf(name)], isLearner: true);
-            return _cluster["a"].PublishedState.Current.Members.Count == 4;
-        });
+        await AddLearnerAsync(name);
         var added = await PublishAsync(await _cluster.StartAsync(name, _cluster.JoinFlags(name)));
         await Eventually.HoldsAsync(async () =>
         {
