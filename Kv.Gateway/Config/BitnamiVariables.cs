@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Kv.Gateway.Config;
 
 /// <summary>Reads the variables that the scripts of Bitnami's etcd image read. Each one that concerns data or security is honoured or refused.</summary>
@@ -8,9 +6,6 @@ internal sealed class BitnamiVariables
     public const string Password = "ETCD_ROOT_PASSWORD";
 
     private const string SettingPrefix = "ETCD_CFG_";
-
-    /// <summary>bcrypt ignores the rest.</summary>
-    private const int MaxPasswordBytes = 72;
 
     /// <summary>The variables whose value may be in a file, which NAME_FILE names.</summary>
     private static readonly string[] _withFiles =
@@ -42,6 +37,10 @@ internal sealed class BitnamiVariables
             {
                 _rest[name] = ReadValue(name, path, readFile);
             }
+            else if (environment.ContainsKey($"{name}_FILE"))
+            {
+                _rest.TryAdd(name, "");                        // an empty path counts like an empty value
+            }
         }
 
         foreach (var (name, isSwitch, instead) in _refused)
@@ -52,7 +51,8 @@ internal sealed class BitnamiVariables
             }
         }
 
-        RootPassword = TakePassword();
+        UntrimmedRootPassword = _rest.GetValueOrDefault(Password);
+        RootPassword = TakePassword(SourceOfPassword(environment));
         ConfigFile = Take("ETCD_CONF_FILE");
         TakeSnapshot();
         TakeSettings();
@@ -66,14 +66,16 @@ internal sealed class BitnamiVariables
 
     public string? RootPassword { get; }
 
+    /// <summary>The password with the white space around it, but without the line breaks at the end of a file.</summary>
+    public string? UntrimmedRootPassword { get; }
+
     public string? ConfigFile { get; }
 
     private static string ReadValue(string name, string path, Func<string, string> readFile)
     {
         try
         {
-            var value = readFile(path).TrimEnd('\r', '\n');
-            return value.Length > 0 || name != Password ? value : throw new FormatException($"{name}_FILE: {path} is empty");
+            return readFile(path).TrimEnd('\r', '\n');
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -99,17 +101,22 @@ internal sealed class BitnamiVariables
         _ => false,
     };
 
-    private string? TakePassword()
+    /// <param name="source">The variable or the file that the password is from.</param>
+    private string? TakePassword(string source)
     {
-        var password = Take(Password);
-        if (TakeSwitch("ALLOW_NONE_AUTHENTICATION") == false && password is null)
-        {
-            throw new FormatException($"ALLOW_NONE_AUTHENTICATION is not yes, so {Password} or {Password}_FILE must be set");
-        }
-
-        var isTooLong = Encoding.UTF8.GetByteCount(password ?? "") > MaxPasswordBytes;
-        return isTooLong ? throw new FormatException($"{Password} has more than the {MaxPasswordBytes} bytes that a password may have") : password;
+        var password = _rest.Remove(Password, out var text) ? PasswordText.Read(text, source) : null;
+        return TakeSwitch("ALLOW_NONE_AUTHENTICATION") == false && password is null
+            ? throw new FormatException($"ALLOW_NONE_AUTHENTICATION is not yes, so {Password} or {Password}_FILE must be set")
+            : password;
     }
+
+    /// <summary>Names the variable or the file from which the password is read.</summary>
+    private static string SourceOfPassword(IReadOnlyDictionary<string, string> environment) => environment.GetValueOrDefault($"{Password}_FILE") switch
+    {
+        { Length: > 0 } path => $"{Password}_FILE: {path}",
+        not null when !environment.ContainsKey(Password) => $"{Password}_FILE",
+        _ => Password,
+    };
 
     private void TakeSnapshot()
     {
@@ -127,12 +134,18 @@ internal sealed class BitnamiVariables
     {
         foreach (var name in _rest.Keys.Where(static name => name.StartsWith(SettingPrefix, StringComparison.Ordinal)).Order(StringComparer.Ordinal))
         {
+            var known = FlagOf(name[SettingPrefix.Length..]);
             if (Take(name) is not { } value)
             {
+                if (known?.EnvironmentName is { } plain)
+                {
+                    _rest.TryAdd(plain, "");                   // it counts like the flag's own variable
+                }
+
                 continue;
             }
 
-            var flag = FlagOf(name[SettingPrefix.Length..]) ?? throw new FormatException($"{name} is not one of etcd's settings");
+            var flag = known ?? throw new FormatException($"{name} is not one of etcd's settings");
             Flags[flag] = FlagText.Problem(flag, value) is { } wrong ? throw new FormatException($"invalid value \"{value}\" for {name}: {wrong}") : value;
         }
     }

@@ -163,6 +163,11 @@ public static class ConfigSources
             return Refuse("--advertise-client-urls is required when --listen-client-urls is set explicitly");
         }
 
+        if (yamlPath is null && EmptyProtections.Problem(named, given, environment) is { } empty)
+        {
+            return Refuse(empty);
+        }
+
         var settings = new GivenSettings(new FlagValues(named), hoconText);
         if (image is not null)
         {
@@ -184,10 +189,15 @@ public static class ConfigSources
             return Refuse($"{BitnamiVariables.Password} cannot be used with --take-over-from, which copies etcd's users: set it after the takeover");
         }
 
-        options = options! with { RootPassword = bitnami.RootPassword };
+        options = options! with { RootPassword = bitnami.RootPassword, UntrimmedRootPassword = bitnami.UntrimmedRootPassword };
         if (given.TryGetValue(EtcdFlags.Find(EtcdFlags.SaveSnapshotFlag)!, out var file) && file.Length > 0)
         {
             return new ConfigResult.SaveSnapshot(options, file);
+        }
+
+        if (bitnami.UntrimmedRootPassword != bitnami.RootPassword)
+        {
+            warnings.Add(new ConfigWarning("ignoring the white space around the root password", "environment-variable", BitnamiVariables.Password));
         }
 
         warnings.AddRange(OptionsBuilder.TlsWarnings(named, options));

@@ -159,6 +159,9 @@ public sealed record KvServerOptions
     /// <summary>The password with which authentication is enabled before clients are served; null for none.</summary>
     internal string? RootPassword { get; init; }
 
+    /// <summary>The root password with the white space around it, which a stored password may include.</summary>
+    internal string? UntrimmedRootPassword { get; init; }
+
     /// <summary>Origins that may call this server from a browser (CORS); <c>*</c> for all.</summary>
     public required IReadOnlyList<string> Cors { get; init; }
 

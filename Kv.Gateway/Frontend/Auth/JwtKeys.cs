@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Gateway.Config;
 using Kv.Gateway.Tls.Chains;
@@ -48,6 +49,11 @@ internal sealed record JwtKeys(SecurityKey Check, SecurityKey? Sign, byte[] Enco
     /// </summary>
     private static JwtKeys Secret(byte[] secret)
     {
+        if (Ascii.Trim(secret).GetOffsetAndLength(secret.Length).Length == 0)
+        {
+            throw new InvalidDataException("the priv-key of --auth-token is empty, so anyone could sign tokens: write a random secret into that file");
+        }
+
         const int longestMinimum = 64;
         var key = new SymmetricSecurityKey(secret.Length < longestMinimum ? [.. secret, .. new byte[longestMinimum - secret.Length]] : secret);
         return new JwtKeys(key, key, secret);

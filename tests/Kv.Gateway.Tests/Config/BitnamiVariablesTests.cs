@@ -9,6 +9,9 @@ public sealed class BitnamiVariablesTests
     {
         ["word"] = "pass word\r\n",
         ["empty"] = "\n",
+        ["spaces"] = " \t\r\n \n",
+        ["lines"] = "pass\nword\n",
+        ["latin"] = "p\uFFFDss",
         ["long"] = new string('s', 73),
         ["etcd.yaml"] = "name: from-yaml",
     };
@@ -18,7 +21,9 @@ public sealed class BitnamiVariablesTests
     [InlineData("ETCD_ROOT_PASSWORD=pass ALLOW_NONE_AUTHENTICATION=yes", "pass")]
     [InlineData("ETCD_ROOT_PASSWORD=pass ETCD_CONFIG_FILE=etcd.yaml", "pass")]
     [InlineData("ETCD_ROOT_PASSWORD=pass ETCD_ROOT_PASSWORD_FILE=word", "pass word")]
-    [InlineData("ETCD_ROOT_PASSWORD= ALLOW_NONE_AUTHENTICATION=YES ETCD_ON_K8S=no ETCD_DISASTER_RECOVERY=no ETCD_START_FROM_SNAPSHOT=no", null)]
+    [InlineData("ETCD_ROOT_PASSWORD= ETCD_ROOT_PASSWORD_FILE=word", "pass word")]
+    [InlineData("ETCD_ROOT_PASSWORD=pass ETCD_ROOT_PASSWORD_FILE=", "pass")]
+    [InlineData("ALLOW_NONE_AUTHENTICATION=YES ETCD_ON_K8S=no ETCD_DISASTER_RECOVERY=no ETCD_START_FROM_SNAPSHOT=no", null)]
     public void The_root_password_is_read_and_never_shown(string environment, string? password)
     {
         var run = Run("", environment, _files);
@@ -29,6 +34,24 @@ public sealed class BitnamiVariablesTests
     }
 
     [Theory]
+    [InlineData("pass word  \n")]
+    [InlineData("pass word\r\n  \r\n")]
+    [InlineData("\uFEFF\n\tpass word\u00A0")]
+    public void White_space_around_the_root_password_is_ignored_with_a_warning(string text)
+    {
+        var run = Run("", "ETCD_ROOT_PASSWORD_FILE=file", new Dictionary<string, string> { ["file"] = text });
+
+        Assert.Equal("pass word", run.Options.RootPassword);
+        Assert.Equal("ETCD_ROOT_PASSWORD", Assert.Single(run.Warnings).Value);
+    }
+
+    [Theory]
+    [InlineData("ETCD_ROOT_PASSWORD=", "ETCD_ROOT_PASSWORD is empty")]
+    [InlineData("ETCD_ROOT_PASSWORD=\t ALLOW_NONE_AUTHENTICATION=yes", "ETCD_ROOT_PASSWORD is empty")]
+    [InlineData("ETCD_ROOT_PASSWORD_FILE=", "ETCD_ROOT_PASSWORD_FILE is empty")]
+    [InlineData("ETCD_ROOT_PASSWORD_FILE=spaces", "spaces is empty")]
+    [InlineData("ETCD_ROOT_PASSWORD_FILE=lines", "more than one line")]
+    [InlineData("ETCD_ROOT_PASSWORD_FILE=latin", "save it as UTF-8")]
     [InlineData("ALLOW_NONE_AUTHENTICATION=no", "must be set")]
     [InlineData("ETCD_ROOT_PASSWORD_FILE=missing", "ETCD_ROOT_PASSWORD_FILE cannot be read")]
     [InlineData("ETCD_ROOT_PASSWORD_FILE=empty", "is empty")]

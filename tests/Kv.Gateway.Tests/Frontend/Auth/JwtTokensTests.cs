@@ -123,6 +123,12 @@ public sealed class JwtTokensTests : IDisposable
         Assert.Equal(_alice, checks.Find(New($"jwt,sign-method=RS256,priv-key={key}").Sign(_alice)));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData(" \r\n")]
+    public void An_empty_secret_is_refused(string secret) => Assert.Contains(
+        "is empty", Assert.Throws<InvalidDataException>(() => New($"jwt,sign-method=HS256,priv-key={Store(secret)}")).Message, StringComparison.Ordinal);
+
     /// <summary>A token in etcd's format, with a secret shorter than the library accepts.</summary>
     [Fact]
     public void A_token_issued_by_etcd_is_accepted()
