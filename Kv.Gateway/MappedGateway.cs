@@ -79,7 +79,8 @@ internal sealed class MappedGateway : IClientGateway
     /// <summary>Refuses requests unless the member runs, and adds the features that the member's own listeners would set.</summary>
     private RequestDelegate WhileRunning(RequestDelegate serve) => http =>
     {
-        if (_node.Current is not { Ended.IsCompleted: false })
+        // A member that still replays its log may not know yet that authentication is enabled.
+        if (_node.Current is not { Ended.IsCompleted: false } || !Protocols.Context.Listening.Task.IsCompleted)
         {
             return TextResponses.Write(http, StatusCodes.Status503ServiceUnavailable, TextResponses.Text, "The member is not running.\n", noSniff: true);
         }
