@@ -12,6 +12,9 @@ public static class WatchAccess
     /// <summary>Reason for refusing a client without credentials while auth is enabled.</summary>
     public const string AnonymousReason = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
 
+    /// <summary>Reason for ending a watcher at the logout of its token.</summary>
+    internal const string LoggedOutReason = "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
+
     /// <summary>Returns the reason for refusing a watcher; null if its user may read its keys.</summary>
     public static string? Denial(WatchSpec spec, AuthState auth)
     {
@@ -25,6 +28,11 @@ public static class WatchAccess
         if (spec.User.Length == 0)
         {
             return AnonymousReason;
+        }
+
+        if (auth.HasLoggedOut(new AuthCaller(spec.User, auth.Revision) { Login = spec.Login }))
+        {
+            return LoggedOutReason;
         }
 
         return auth.FindAccess(spec.User, out var access) == KvError.None && access.CanRead(spec.Range.Key, spec.Range.End) ? null : DeniedReason;

@@ -47,6 +47,9 @@ public sealed record WatchSpec
     /// <summary>The client's user; empty without credentials. The watcher ends when that user may not read its keys any more.</summary>
     public string User { get; init; } = "";
 
+    /// <summary>The <see cref="Auth.AuthCaller.Login"/> of the client's token; 0 without one. The watcher ends at its logout.</summary>
+    internal ulong Login { get; init; }
+
     /// <summary>Converts a create request: an empty key stands for the key 00, and unknown filters are ignored.</summary>
     public static WatchSpec From(WatchCreateRequest request)
     {

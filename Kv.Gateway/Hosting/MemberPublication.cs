@@ -10,7 +10,7 @@ namespace Kv.Gateway.Hosting;
 /// <remarks>
 /// Clients are served once the member is published. As in etcd, they are also served when the ready timeout passes without a leader: status pages
 /// and serializable reads then work. That fallback waits until the local log is applied, and is off with <c>--take-over-from</c> and with the
-/// initial corruption check. With a root password it also waits until authentication is enabled.
+/// initial corruption check. With a root password it also waits until that is in force.
 /// </remarks>
 internal sealed class MemberPublication
 {
@@ -19,6 +19,7 @@ internal sealed class MemberPublication
     private readonly KvServerOptions _options;
     private readonly ILogger _log;
     private readonly TimeProvider _clock;
+    private readonly RootUser? _rootUser;
 
     /// <summary>Starts to publish.</summary>
     /// <param name="node">The started node.</param>
@@ -29,6 +30,7 @@ internal sealed class MemberPublication
     public MemberPublication(KvNode node, TakeoverRunner? takeover, KvServerOptions options, ILogger log, TimeProvider clock)
     {
         (_node, _options, _log, _clock) = (node, options, log, clock);
+        _rootUser = options.RootPassword is { } password ? new RootUser(node, password, options.UntrimmedRootPassword ?? password, log, clock) : null;
         Done = PublishAsync(takeover);
     }
 
@@ -45,14 +47,14 @@ internal sealed class MemberPublication
             return;
         }
 
-        if (LacksAuthentication)
+        if (await LacksRootPasswordAsync().ConfigureAwait(false))
         {
             _log.RootPasswordWaits();
         }
 
-        while ((!HasRecovered || LacksAuthentication) && !await IsDoneWithinAsync(_pollInterval).ConfigureAwait(false))
+        while ((!HasRecovered || await LacksRootPasswordAsync().ConfigureAwait(false)) && !await IsDoneWithinAsync(_pollInterval).ConfigureAwait(false))
         {
-            // Reads would return older data than before the restart, or need no password.
+            // Reads would return older data than before the restart, or need no password, or accept the old one.
         }
 
         if (!Done.IsCompleted)
@@ -64,21 +66,7 @@ internal sealed class MemberPublication
     /// <summary>Whether all entries that were committed before the restart are applied.</summary>
     private bool HasRecovered => _node.Status.Ticked.Nanoseconds > 0 && _node.Status.AppliedIndex >= _node.Status.CommitIndex;
 
-    private bool LacksAuthentication => _options.RootPassword is not null && !_node.PublishedState.Current.Auth.IsEnabled;
-
-    private async Task<string?> EnableAuthenticationAsync(string password)
-    {
-        var wasEnabled = !LacksAuthentication;
-        var error = await RootUser.EnableAsync(_node, password).ConfigureAwait(false);
-        if (error == KvError.None)
-        {
-            _log.RootPasswordUsed(wasEnabled);
-            return null;
-        }
-
-        var cause = error == KvError.NoPasswordUser ? "root was added with --no-password: start without the variable, and delete root" : ErrorMap.Text(error);
-        return $"authentication could not be enabled for {BitnamiVariables.Password}: {cause}";
-    }
+    private async Task<bool> LacksRootPasswordAsync() => _rootUser is not null && !await _rootUser.IsInForceAsync().ConfigureAwait(false);
 
     private async Task<string?> PublishAsync(TakeoverRunner? takeover)
     {
@@ -94,9 +82,10 @@ internal sealed class MemberPublication
         }
 
         _log.Published(_node.Status.Self, _node.Status.Cluster, _options);
-        if (_options.RootPassword is { } password && await EnableAuthenticationAsync(password).ConfigureAwait(false) is { } refusal)
+        if (_rootUser is not null && await _rootUser.ApplyAsync().ConfigureAwait(false) is var refusal and not KvError.None)
         {
-            return refusal;
+            const string NoPassword = "root was added with --no-password: start without the variable, and delete root";
+            return $"{BitnamiVariables.Password} could not be applied: {(refusal == KvError.NoPasswordUser ? NoPassword : ErrorMap.Text(refusal))}";
         }
 
         return await _node.FindInconsistencyAsync().ConfigureAwait(false) ?? (takeover is null ? null : await takeover.StartAsync().ConfigureAwait(false));

@@ -234,11 +234,20 @@ public static partial class Log
         ("cluster-id", cluster.ToString()), ("publish-timeout", options.RequestTimeout)]);
 
     public static void RootPasswordUsed(this ILogger log, bool wasEnabled) => Write(log, LogLevel.Information, 199, wasEnabled
-        ? "authentication is already enabled, so ETCD_ROOT_PASSWORD does not change the stored password of root"
+        ? "changed the password of root, because ETCD_ROOT_PASSWORD has changed"
         : "enabled authentication for ETCD_ROOT_PASSWORD", []);
 
+    public static void RootPasswordDiffers(this ILogger log, bool hasWhiteSpace) => Write(log, LogLevel.Warning, 290, hasWhiteSpace
+        ? "the stored password of root includes the white space around ETCD_ROOT_PASSWORD, and clients must send it: "
+            + "to replace it, change ETCD_ROOT_PASSWORD or run 'etcdctl user passwd root'"
+        : "root keeps its stored password, which is not this member's ETCD_ROOT_PASSWORD: "
+            + "to replace it, change ETCD_ROOT_PASSWORD or run 'etcdctl user passwd root'", []);
+
+    public static void RootPasswordRecorded(this ILogger log) => Write(log, LogLevel.Information, 291,
+        "recorded ETCD_ROOT_PASSWORD, because all members are updated; from now on a change of it takes effect at a restart", []);
+
     public static void RootPasswordWaits(this ILogger log) => Write(log, LogLevel.Warning, 200,
-        "the client port stays closed until there is a leader, and authentication is enabled for ETCD_ROOT_PASSWORD", []);
+        "the client port stays closed until there is a leader, and ETCD_ROOT_PASSWORD is in force", []);
 
     /// <summary>Warns that publishing timed out because there is no leader; it is retried.</summary>
     public static void NotPublished(this ILogger log, NodeId member, KvServerOptions options) => Write(log, LogLevel.Warning, 53,

@@ -52,10 +52,14 @@ internal sealed class UiApi
         ("node", Read(_nodes.NodeAsync)),
         ("children", Read(_nodes.ChildrenAsync)),
         ("sessions", Read(_nodes.SessionsAsync)),
+        ("logout", Post(http => LogoutEndpoint.LogOutAsync(http, _setup))),
     ];
 
     private static RequestDelegate Get(RequestDelegate serve) => http =>
         HttpMethods.IsGet(http.Request.Method) ? serve(http) : throw new RpcException(new Status(StatusCode.Unimplemented, "this endpoint needs GET"));
+
+    private static RequestDelegate Post(RequestDelegate serve) => http =>
+        HttpMethods.IsPost(http.Request.Method) ? serve(http) : throw new RpcException(new Status(StatusCode.Unimplemented, "this endpoint needs POST"));
 
     /// <summary>A GET that reads stored data in its tenant's turn.</summary>
     private RequestDelegate Read(Func<HttpContext, Task> read) => Get(http => UiRead.RunAsync(http, _setup, read));

@@ -92,6 +92,22 @@ public sealed class DataFormatTests
         Assert.Equal("", await CtlAsync(member, "", "get", "held"));
     }
 
+    [InteropFact("etcdctl", "curl", "tar")]
+    public async Task Data_version_6_opens_with_its_logouts_and_the_root_password_of_its_member()
+    {
+        await using var member = KvServer.PrepareUnder(["env", "ETCD_ROOT_PASSWORD=changed"], "one");
+        (await Command.RunAsync("tar", ["-xzf", Path.Combine(_formats, "format-2-version-6.tar.gz"), "-C", member.Scratch])).Succeeded();
+        member.UseFlags($"--auth-token=jwt,sign-method=HS256,priv-key={Path.Combine(member.Scratch, "secret")}");
+
+        await member.LaunchAsync();
+
+        var statuses = await member.RunAsync($$"""
+            for token in $(cat ended valid); do curl -s -o /dev/null -w '%{http_code} ' -H "Authorization: $token" {{member.Url}}/v3/auth/status -d {}; done
+            """);
+        Assert.Equal("401 401 200", statuses.Trim());
+        Assert.Equal("OK\n", await CtlAsync(member, "root:changed", "put", "more", "can be written"));
+    }
+
     /// <summary>Release 0.1.0 compresses the older of its two checkpoints when it is large.</summary>
     [InteropFact("etcdctl", "gzip")]
     public async Task A_compressed_checkpoint_is_read_when_the_newest_is_damaged()

@@ -225,7 +225,7 @@ internal sealed partial class RequestGate
     private static RequestHeader HeaderOf(StoreRoot root, in Write write)
     {
         var header = write.Caller is { } caller
-            ? new RequestHeader { User = caller.User, AuthRevision = caller.Revision }
+            ? new RequestHeader { User = caller.User, AuthRevision = caller.Revision, Login = caller.Login }
             : new RequestHeader { Internal = true };
         if (write.Requester.Kind != RequesterKind.Client)
         {

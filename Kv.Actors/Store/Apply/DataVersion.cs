@@ -13,7 +13,7 @@ namespace Kv.Actors.Apply;
 public static class DataVersion
 {
     /// <summary>The newest version that this program knows.</summary>
-    public const int Latest = HasReplicas;
+    public const int Latest = HasLogouts;
 
     /// <summary>From this version on, an operator's removal of a member may block automatic joins at its URLs.</summary>
     public const int RemembersRemovals = 2;
@@ -33,16 +33,22 @@ public static class DataVersion
     /// <summary>From this version on, learners may be replicas, and leases may be inherited. Only the first replica brings it into force.</summary>
     internal const int HasReplicas = 5;
 
+    /// <summary>From this version on, the state has logouts and the members' root passwords. Only the first of either brings it into force.</summary>
+    internal const int HasLogouts = 6;
+
     /// <summary>The version that a member publishes. Before the first tenant or replica, the members are asked directly whether they support it.</summary>
     internal const int Published = HasLineage;
 
     /// <summary>
     /// The first release that supports each version, starting with version 1. When you raise <see cref="Latest"/>, add the next release here.
     /// </summary>
-    private static readonly string[] _firstReleases = ["0.1.0", "0.1.0", "0.2.0", "0.3.0", "0.5.0"];
+    private static readonly string[] _firstReleases = ["0.1.0", "0.1.0", "0.2.0", "0.3.0", "0.5.0", "0.6.0"];
 
     /// <summary>Returns the oldest release that can read data of a version.</summary>
     public static string FirstReleaseOf(int version) => _firstReleases[version - 1];
+
+    /// <summary>Whether all members can apply the entries of <see cref="HasLogouts"/>.</summary>
+    internal static bool AllowsLogouts(State.StoreRoot root) => root.DataVersion >= HasLogouts || !root.Members.HasOlderRelease;
 
     /// <summary>Calculates the version in force.</summary>
     /// <param name="inForce">The version until now.</param>

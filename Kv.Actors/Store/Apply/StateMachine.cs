@@ -201,6 +201,10 @@ internal sealed partial class StateMachine
                 return ChangeTenant(request);
             case InternalRaftRequest.BodyOneofCase.HistoryRelease:
                 return ReleaseHistory(request.HistoryRelease);
+            case InternalRaftRequest.BodyOneofCase.Logout:
+                return LogOut(request.Header);
+            case InternalRaftRequest.BodyOneofCase.RootPasswordGiven:
+                return GiveRootPassword(request.RootPasswordGiven);
             default:
                 // A body from a later version: a member that cannot apply it would silently differ from those that can.
                 throw new NewerDataException($"log entry {index} is of a kind that this program does not know");
@@ -248,6 +252,7 @@ internal sealed partial class StateMachine
             LeaseKeys = _leases,
             Terms = _terms,
             Auth = _auth,
+            GivenPasswords = _givenPasswords,
             DowngradeTarget = _downgradeTarget,
             DataVersion = _dataVersion,
             Lineage = _lineage,
@@ -292,6 +297,7 @@ internal sealed partial class StateMachine
 
         _alarms = metadata.Alarms.Aggregate(AlarmSet.Empty, static (set, alarm) => set.Raise(new NodeId(alarm.MemberID), alarm.Alarm));
         _auth = AuthState.Load(metadata.AuthEnabled, metadata.AuthRevision, metadata.Users, metadata.Roles);
+        _givenPasswords = metadata.GivenPasswords;
         _members = EtcdMetadataMapper.MembersOf(metadata);
         _clusterVersion = metadata.ClusterVersion.Length == 0 ? null : metadata.ClusterVersion;
         _downgradeTarget = EtcdMetadataMapper.DowngradeTargetOf(metadata);

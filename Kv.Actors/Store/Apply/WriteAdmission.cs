@@ -68,7 +68,8 @@ internal static class WriteAdmission
         body is InternalRaftRequest.BodyOneofCase.Takeover or InternalRaftRequest.BodyOneofCase.Alarm
             or InternalRaftRequest.BodyOneofCase.Authenticate or InternalRaftRequest.BodyOneofCase.MemberAttributes
             or InternalRaftRequest.BodyOneofCase.ClusterVersionSet or InternalRaftRequest.BodyOneofCase.DowngradeInfoSet
-            or InternalRaftRequest.BodyOneofCase.LineageSet or InternalRaftRequest.BodyOneofCase.ReplicaSet;
+            or InternalRaftRequest.BodyOneofCase.LineageSet or InternalRaftRequest.BodyOneofCase.ReplicaSet
+            or InternalRaftRequest.BodyOneofCase.Logout;
 
     private static bool ChangesData(InternalRaftRequest.BodyOneofCase body) =>
         body is InternalRaftRequest.BodyOneofCase.Put or InternalRaftRequest.BodyOneofCase.Txn or InternalRaftRequest.BodyOneofCase.DeleteRange

@@ -9,4 +9,7 @@ public sealed record AuthCaller(string User, ulong Revision)
 {
     /// <summary>The identity of a client without credentials, and of every client while auth is disabled.</summary>
     public static readonly AuthCaller Anonymous = new("", 0);
+
+    /// <summary>The result of <see cref="Logouts.LoginOf"/> for the caller's token; 0 if it has presented none.</summary>
+    internal ulong Login { get; init; }
 }

@@ -86,6 +86,25 @@ internal static class AuthChanges
         return Changed(state, users: state.Users.SetItem(user.Name, user with { Login = new AuthLogin(hash, user.Login.Options) }), added: request);
     }
 
+    /// <summary>Ends one login of a user. The auth revision stays, so that no JWT becomes outdated, unless the user's list of logouts is full.</summary>
+    public static Outcome<AuthState> LogOut(AuthState state, string name, ulong login)
+    {
+        ArgumentNullException.ThrowIfNull(state);
+        if (!state.Users.TryGetValue(name, out var user))
+        {
+            return KvError.UserNotFound;
+        }
+
+        if (user.Logouts.Logins.Count < Logouts.MaxLogins)
+        {
+            var logouts = user.Logouts with { Logins = user.Logouts.Logins.Add(login) };
+            return state.With(users: state.Users.SetItem(name, user with { Logouts = logouts }));
+        }
+
+        var withoutTokens = user with { Login = user.Login.Renewed(), Logouts = new Logouts([login], state.Revision + 1) };
+        return Changed(state, users: state.Users.SetItem(name, withoutTokens));
+    }
+
     /// <summary>Grants a user a role. The role root need not exist.</summary>
     public static Outcome<AuthState> Apply(AuthState state, AuthUserGrantRoleRequest request)
     {

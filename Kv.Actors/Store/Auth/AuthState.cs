@@ -131,8 +131,19 @@ public sealed class AuthState
         return KvError.None;
     }
 
+    /// <summary>Adds the login of a valid token to its caller.</summary>
+    /// <returns>The caller, or <see cref="KvError.InvalidAuthToken"/> after the token's logout.</returns>
+    internal Outcome<AuthCaller> WithToken(AuthCaller caller, string token)
+    {
+        var loggedIn = caller with { Login = Logouts.LoginOf(token) };
+        return HasLoggedOut(loggedIn) ? KvError.InvalidAuthToken : loggedIn;
+    }
+
+    /// <summary>Whether a caller has presented a token that a logout has ended.</summary>
+    internal bool HasLoggedOut(AuthCaller caller) => caller.Login != 0 && Users.TryGetValue(caller.User, out var user) && user.Logouts.Has(caller);
+
     /// <summary>
-    /// Copies this newly loaded state, reusing an earlier state's credentials wherever they are equal, so that tokens issued there stay valid.
+    /// Copies this newly loaded state, reusing an earlier state's credentials wherever they are equal, so that its tokens stay valid or ended.
     /// </summary>
     internal AuthState WithLoginsOf(AuthState before)
     {
@@ -146,7 +157,7 @@ public sealed class AuthState
         {
             if (before.Users.TryGetValue(name, out var known) && known.Login.Hash == user.Login.Hash && Equals(known.Login.Options, user.Login.Options))
             {
-                users[name] = user with { Login = known.Login };
+                users[name] = user with { Login = known.Login, Logouts = known.Logouts with { FirstRevision = 0 } };     // the revisions are etcd's
             }
         }
 

@@ -13,6 +13,9 @@ public sealed record AuthUser(string Name, ImmutableArray<string> Roles, AuthLog
     /// <summary>Whether the user has the role root, which may do everything.</summary>
     public bool IsAdmin => Has(AuthState.Root);
 
+    /// <summary>The logins that the user has ended.</summary>
+    internal Logouts Logouts { get; init; } = Logouts.None;
+
     /// <summary>Whether the user has a role.</summary>
     public bool Has(string role) => Roles.BinarySearch(role, StringComparer.Ordinal) >= 0;
 
@@ -20,13 +23,18 @@ public sealed record AuthUser(string Name, ImmutableArray<string> Roles, AuthLog
     internal static AuthUser From(User stored) => new(
         stored.Name.ToStringUtf8(),
         [.. stored.Roles.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)],
-        new AuthLogin(stored.Password, stored.Options));
+        new AuthLogin(stored.Password, stored.Options))
+    {
+        Logouts = stored.KvactorsEndedLogins.Count == 0 ? Logouts.None : new Logouts([.. stored.KvactorsEndedLogins], stored.KvactorsFirstRevision),
+    };
 
     /// <summary>Converts the user to etcd's record.</summary>
     internal User ToRecord()
     {
         var record = new User { Name = ByteString.CopyFromUtf8(Name), Password = Login.Hash, Options = Login.Options };
         record.Roles.AddRange(Roles);
+        record.KvactorsEndedLogins.AddRange(Logouts.Logins);
+        record.KvactorsFirstRevision = Logouts.FirstRevision;
         return record;
     }
 }

@@ -18,7 +18,10 @@ public static class RequestAccess
     /// </summary>
     /// <param name="state">The state at the request's place in the log.</param>
     /// <param name="canWriteKeysOf">Whether every key on a lease may be written.</param>
-    /// <returns>None, or <see cref="KvError.UserEmpty"/>, <see cref="KvError.AuthOldRevision"/>, <see cref="KvError.PermissionDenied"/>.</returns>
+    /// <returns>
+    /// None, <see cref="KvError.UserEmpty"/>, <see cref="KvError.InvalidAuthToken"/>, <see cref="KvError.AuthOldRevision"/> or
+    /// <see cref="KvError.PermissionDenied"/>.
+    /// </returns>
     public static KvError Check(AuthState state, InternalRaftRequest request, Func<LeaseId, KeyAccess, bool> canWriteKeysOf)
     {
         ArgumentNullException.ThrowIfNull(state);
@@ -28,8 +31,8 @@ public static class RequestAccess
             return KvError.None;
         }
 
-        var caller = request.Header is { } header ? new AuthCaller(header.User, header.AuthRevision) : AuthCaller.Anonymous;
-        return Check(state, request, caller, canWriteKeysOf);
+        var caller = request.Header is { } header ? new AuthCaller(header.User, header.AuthRevision) { Login = header.Login } : AuthCaller.Anonymous;
+        return state.HasLoggedOut(caller) ? KvError.InvalidAuthToken : Check(state, request, caller, canWriteKeysOf);
     }
 
     /// <summary>
@@ -60,6 +63,7 @@ public static class RequestAccess
                     ? error
                     : KvError.PermissionDenied;
             case InternalRaftRequest.BodyOneofCase.LeaseGrant:
+            case InternalRaftRequest.BodyOneofCase.Logout:
                 return state.CheckUser(caller);
             case InternalRaftRequest.BodyOneofCase.Alarm when request.Alarm.Action == AlarmRequest.Types.AlarmAction.Get:
                 return state.CheckUser(caller);

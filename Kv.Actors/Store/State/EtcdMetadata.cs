@@ -42,6 +42,9 @@ public sealed record EtcdMetadata
     /// <summary>The tenants. etcd ignores them.</summary>
     internal TenantSet Tenants { get; init; } = TenantSet.Empty;
 
+    /// <summary>The root passwords with which the members have started. etcd ignores them.</summary>
+    internal GivenPasswords GivenPasswords { get; init; } = GivenPasswords.None;
+
     /// <summary>The takeover state, in JSON; empty if there is no takeover. etcd ignores it.</summary>
     public string TakeoverJson { get; init; } = "";
 

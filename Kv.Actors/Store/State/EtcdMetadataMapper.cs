@@ -26,6 +26,7 @@ public static class EtcdMetadataMapper
             DataVersion = root.DataVersion,
             Lineage = root.Lineage,
             Tenants = root.Tenants,
+            GivenPasswords = root.GivenPasswords,
             TakeoverJson = root.Takeover.ToJson(),
             AuthEnabled = root.Auth.IsEnabled,
             AuthRevision = root.Auth.Revision,

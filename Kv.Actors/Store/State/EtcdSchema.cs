@@ -25,6 +25,7 @@ namespace Kv.Actors.State;
 ///  authUsers        name                       →  User message
 ///  cluster          clusterVersion, downgrade  →  text; JSON
 ///                   kvactorsLineage            →  JSON: <see cref="LineageJson"/>
+///                   kvactorsRootPasswords      →  JSON: <see cref="GivenPasswords"/>
 ///                   kvactorsTakeover           →  JSON, in checkpoints of a cluster that takes over from another
 ///                   kvactorsTenants            →  JSON: <see cref="TenantJson"/>
 ///  key              main 8 _ sub 8 [t]         →  KeyValue message; for a delete (t) its key alone
@@ -82,6 +83,7 @@ public static class EtcdSchema
             ("downgrade", metadata.DowngradeJson),
             ("kvactorsDataVersion", metadata.DataVersion == 1 ? "" : metadata.DataVersion.ToString(CultureInfo.InvariantCulture)),
             ("kvactorsLineage", metadata.Lineage.ToJson()),
+            ("kvactorsRootPasswords", metadata.GivenPasswords.ToJson()),
             ("kvactorsTakeover", metadata.TakeoverJson),
             ("kvactorsTenants", metadata.Tenants.ToJson())));
     }
@@ -142,6 +144,7 @@ public static class EtcdSchema
             DataVersion = DataVersionOf(cluster),
             Lineage = ParseJson(cluster, "kvactorsLineage", LineageJson.Parse),
             Tenants = ParseJson(cluster, "kvactorsTenants", TenantSet.Parse),
+            GivenPasswords = ParseJson(cluster, "kvactorsRootPasswords", GivenPasswords.Parse),
             TakeoverJson = Text(cluster, "kvactorsTakeover"),
             AuthEnabled = auth.TryGetValue("authEnabled", out var enabled) && enabled is [1],
             AuthRevision = auth.TryGetValue("authRevision", out var revision) ? Number("auth", revision) : 0,

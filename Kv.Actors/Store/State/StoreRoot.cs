@@ -33,6 +33,9 @@ public sealed record StoreRoot(
     /// <summary>Users, roles, and whether auth is enabled; readers of this root are authorized by it.</summary>
     public AuthState Auth { get; init; } = AuthState.Empty;
 
+    /// <summary>The root passwords with which the members have started.</summary>
+    internal GivenPasswords GivenPasswords { get; init; } = GivenPasswords.None;
+
     /// <summary>The target version of an enabled downgrade, as <c>major.minor.0</c>; null if there is none.</summary>
     public string? DowngradeTarget { get; init; }
 

@@ -93,10 +93,12 @@ internal sealed class Authenticator
 
         if (Jwt is not null)
         {
-            return Jwt.Find(token, _node.Status.Lineage) is { } signed ? signed : KvError.InvalidAuthToken;
+            return Jwt.Find(token, _node.Status.Lineage) is { } signed ? state.WithToken(signed, token) : KvError.InvalidAuthToken;
         }
 
-        return _node.Tokens.FindUser(token, state, MonotonicTime.Now(_clock)) is { } user ? new AuthCaller(user, state.Revision) : KvError.InvalidAuthToken;
+        return _node.Tokens.FindUser(token, state, MonotonicTime.Now(_clock)) is { } user
+            ? state.WithToken(new AuthCaller(user, state.Revision), token)
+            : KvError.InvalidAuthToken;
     }
 
     /// <summary>Finds the user of an HTTP request and its permissions, and tells the audit log. While auth is off, any credentials pass.</summary>

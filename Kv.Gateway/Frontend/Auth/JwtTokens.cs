@@ -16,7 +16,8 @@ namespace Kv.Gateway.Auth;
 ///  { "exp": 1766074500, "revision": 7, "username": "alice" }      revision: the auth revision at which it was signed
 /// </code>
 /// As in etcd, <c>exp</c> and <c>nbf</c> are optional. The further claim <c>lineage</c> ends a token at a restore, after which the auth revisions are
-/// used again. Thread-safe. Valid tokens are cached until they expire, so each signature is checked once.
+/// used again, and the random <c>jti</c> keeps a logout from ending another login of the same second.
+/// Thread-safe. Valid tokens are cached until they expire, so each signature is checked once.
 /// </remarks>
 internal sealed class JwtTokens
 {
@@ -63,7 +64,7 @@ internal sealed class JwtTokens
         string.Create(
             CultureInfo.InvariantCulture,
             $$"""{"exp":{{(_clock.GetUtcNow() + _life).ToUnixTimeSeconds()}},"revision":{{user.Revision}}"""
-                + $$""","username":"{{JsonEncodedText.Encode(user.User)}}","lineage":"{{lineage}}"}"""),
+                + $$""","username":"{{JsonEncodedText.Encode(user.User)}}","lineage":"{{lineage}}","jti":"{{Guid.NewGuid():N}}"}"""),
         _sign ?? throw new InvalidOperationException("this member has no key to sign with"));
 
     /// <summary>Returns the user of a token; null when it is invalid or has expired.</summary>

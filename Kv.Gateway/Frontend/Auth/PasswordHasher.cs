@@ -48,7 +48,9 @@ internal sealed class PasswordHasher : IDisposable
     }
 
     /// <summary>Hashes a new password, such as <c>$2a$10$…</c>; null when too many callers wait.</summary>
-    public Task<string?> HashAsync(string password) => RunAsync<string?>(() => Bcrypt.HashPassword(password, _cost), refused: null);
+    /// <param name="salt">The beginning of another hash, with its cost and salt; null for a random salt.</param>
+    public Task<string?> HashAsync(string password, string? salt = null) =>
+        RunAsync<string?>(() => Bcrypt.HashPassword(password, salt ?? Bcrypt.GenerateSalt(_cost)), refused: null);
 
     /// <summary>Verifies a user's password; null when too many callers wait.</summary>
     /// <param name="password">As the client gave it.</param>

@@ -148,7 +148,7 @@ public sealed class RequestAuthorizer
             return error;
         }
 
-        spec = spec with { User = caller.Value!.User };
+        spec = spec with { User = caller.Value!.User, Login = caller.Value.Login };
         TenantConnections.Note(_node, caller.Value.User, context.Features());
         await _node.CatchUpIfDeniedAsync(spec).ConfigureAwait(false);
         return spec;

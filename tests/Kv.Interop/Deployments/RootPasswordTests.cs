@@ -60,6 +60,83 @@ public sealed class RootPasswordTests
     }
 
     [InteropFact("etcdctl")]
+    public async Task An_empty_password_refuses_the_start()
+    {
+        await using var member = KvServer.PrepareUnder(["env", "ETCD_ROOT_PASSWORD="], "default");
+
+        member.EnsureStarted();
+
+        Assert.NotEqual(0, await member.EndAsync());
+        Assert.Contains("ETCD_ROOT_PASSWORD is empty", member.Log, StringComparison.Ordinal);
+    }
+
+    [InteropFact("etcdctl")]
+    public async Task A_changed_password_is_applied_once_in_a_rolling_restart()
+    {
+        await using var cluster = await new ProcessCluster(3, configure: static member => Give(member, "first")).StartAsync();
+        var shell = new OperatorShell([.. cluster]);
+
+        await RestartAsync(cluster[0], "second");
+        await shell.DoAsync(Only("second", not: "first"));
+        await RestartAsync(cluster[1], "first");
+        await shell.DoAsync(Only("second", not: "first"));
+
+        await shell.DoAsync("echo chosen | etcdctl --user root:second user passwd root --interactive=false");
+        await RestartAsync(cluster[1], "second");
+        await RestartAsync(cluster[0], "second");
+        await shell.DoAsync(Only("chosen", not: "second"));
+        await cluster[0].LogHasAsync("root keeps its stored password");
+
+        await RestartAsync(cluster[1], "first");
+        await shell.DoAsync(Only("first", not: "chosen"));
+    }
+
+    [InteropFact("etcdctl", "curl")]
+    public async Task A_member_with_a_changed_password_serves_nothing_without_a_leader()
+    {
+        await using var cluster = await new ProcessCluster(2, configure: static member => Give(member, "first")).StartAsync();
+        await Task.WhenAll(cluster.Select(static member => member.TerminateAsync()));
+        var shell = new OperatorShell(cluster[0]);
+        Give(cluster[0], "second");
+        cluster[0].Launcher = [.. cluster[0].Launcher, "ETCD_EXPERIMENTAL_WAIT_CLUSTER_READY_TIMEOUT=1ms"];
+
+        cluster[0].EnsureStarted();
+
+        await cluster[0].LogHasAsync("failed to publish local member");
+        Assert.Equal(7, (await shell.RunAsync($"curl -s {cluster[0].Url}/version")).ExitCode);         // connection refused
+        await cluster[1].LaunchAsync();
+        await cluster[0].LogHasAsync("changed the password of root");
+        await shell.DoAsync(Only("second", not: "first"));
+    }
+
+    /// <summary>Release 0.5.0 took white space as a part of the password, and kept no record of the members' passwords.</summary>
+    [InteropFact("etcdctl")]
+    public async Task An_update_keeps_the_stored_password_and_the_next_change_replaces_it()
+    {
+        var released = await ReleasedBuild.AssemblyAsync("51836c7d");
+        await using var cluster = new ProcessCluster(2, configure: member =>
+        {
+            Give(member, "first  ");
+            member.Build = released;
+        });
+        await cluster.LaunchAsync();
+        var shell = new OperatorShell(cluster[0]);
+
+        foreach (var member in cluster)
+        {
+            await member.TerminateAsync();
+            member.Build = null;
+            await member.LaunchAsync();
+            await member.LogHasAsync("the stored password of root includes the white space");
+            await shell.DoAsync(Only("first  ", not: "first"));
+        }
+
+        await cluster[0].LogHasAsync("recorded ETCD_ROOT_PASSWORD");
+        await RestartAsync(cluster[0], "second");
+        await shell.DoAsync(Only("second", not: "first  "));
+    }
+
+    [InteropFact("etcdctl")]
     public async Task A_root_that_can_have_no_password_is_not_locked_out()
     {
         await using var member = await KvServer.StartAsync();
@@ -71,5 +148,22 @@ public sealed class RootPasswordTests
 
         Assert.Equal(1, await member.EndAsync());
         Assert.Contains("root was added with --no-password", member.Log, StringComparison.Ordinal);
+    }
+
+    private static string Only(string password, string not) =>
+        $"etcdctl --user root --password '{password}' get key && ! etcdctl --user root --password '{not}' get key";
+
+    private static void Give(KvServer member, string password)
+    {
+        var file = Path.Combine(member.Scratch, "password");
+        File.WriteAllText(file, $"{password}\n");
+        member.Launcher = ["env", $"ETCD_ROOT_PASSWORD_FILE={file}", "ETCD_BCRYPT_COST=4"];
+    }
+
+    private static async Task RestartAsync(KvServer member, string password)
+    {
+        await member.TerminateAsync();
+        Give(member, password);
+        await member.LaunchAsync();
     }
 }
