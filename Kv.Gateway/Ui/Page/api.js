@@ -1,7 +1,7 @@
 // Calls to the member that serves this page.
 import { toBase64Url } from './bytes.js';
+import { session } from './session.js';
 
-const TOKEN = 'kv-token';
 const TIMEOUT = 10_000;                                   // for reads; changes may wait for a quorum
 const WRITE_TIMEOUT = 30_000;
 const NO_USER = /user name is empty|invalid auth token|auth store is old/;                  // etcd also reports these with codes other than 401
@@ -26,24 +26,9 @@ export class Failure extends Error {
 }
 
 let askForLogin = async () => false;
-let hasExpired = false;
 
-export const session = {
-  get token() { return sessionStorage.getItem(TOKEN); },
-  set token(token) {
-    hasExpired = false;
-    if (token) sessionStorage.setItem(TOKEN, token);
-    else sessionStorage.removeItem(TOKEN);
-  },
-  /** Drops a token that the member no longer accepts; the next login dialog explains why it appears. */
-  expire() {
-    this.token = null;
-    hasExpired = true;
-  },
-  get hasExpired() { return hasExpired || this.token !== null; },
-  /** Sets the function that prompts for name and password. It returns whether there is a new token. */
-  set login(ask) { askForLogin = ask; },
-};
+/** Sets the function that prompts for name and password. It returns whether there is a new token. */
+export function onLoginNeeded(ask) { askForLogin = ask; }
 
 async function failureOf(response) {
   const body = await response.text().catch(() => '');
@@ -55,9 +40,9 @@ async function failureOf(response) {
   }
 }
 
-async function attempt(path, { body, timeout, signal }) {
+async function attempt(path, { body, timeout, signal, token = session.token }) {
   const headers = { 'kv-page': '1' };
-  if (session.token) headers.authorization = session.token;
+  if (token) headers.authorization = token;
   if (body !== undefined) headers['content-type'] = 'application/json';
   const signals = [signal, timeout && AbortSignal.timeout(timeout)].filter(Boolean);
   let response;
@@ -71,15 +56,18 @@ async function attempt(path, { body, timeout, signal }) {
   return response;
 }
 
-/** Sends a request. If it needs a login, prompts for one and retries, unless `options.quiet` is set. */
+/** Sends a request. If it needs a login, that ends a session; before a session it prompts for one and retries, unless `options.quiet` is set. */
 async function send(path, options) {
   for (;;) {
-    const { token } = session;
+    const { token, hasBegun } = session;
     try {
       return await attempt(path, options);
     } catch (failure) {
-      if (!failure.needsLogin || options.quiet) throw failure;
-      if (session.token === token && !(await askForLogin(failure))) throw failure;             // a different token means that another call has logged in meanwhile
+      if (!failure.needsLogin) throw failure;
+      const isSameToken = session.token === token;         // if not, another call has logged in meanwhile
+      if (isSameToken && hasBegun) session.expire();
+      if (options.quiet || session.isOver) throw failure;
+      if (isSameToken && !(await askForLogin(failure))) throw failure;
     }
   }
 }
@@ -143,4 +131,14 @@ export const leaseNumber = (id) => BigInt.asIntN(64, BigInt(`0x${id}`)).toString
 export async function authenticate(name, password) {
   const { token } = await call('auth/authenticate', { name, password }, { quiet: true });
   return token;
+}
+
+/** Ends a token on all members. Returns null, or why it may still be valid. */
+export async function endToken(token) {
+  try {
+    await attempt('api/logout', { token, body: '{}', timeout: TIMEOUT });
+    return null;
+  } catch (failure) {
+    return failure.needsLogin ? null : failure.message;
+  }
 }

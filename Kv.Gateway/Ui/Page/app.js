@@ -1,8 +1,9 @@
 // The frame around the views: routing, the top bar, shortcuts. Views other than the first are loaded on demand.
-import { session } from './api.js';
+import { endToken, onLoginNeeded } from './api.js';
 import { clusterView } from './cluster.js';
 import { fill, h, put } from './dom.js';
 import { say } from './notice.js';
+import { drafts, session } from './session.js';
 import { refreshState, setEditing, startState, state, watchState } from './state.js';
 
 const main = document.getElementById('main');
@@ -69,8 +70,7 @@ function tools() {
   const user = h('button.plain', { type: 'button', hidden: true });
   user.addEventListener('click', async () => {
     if (state.overview?.user.name && session.token) {
-      session.token = null;
-      location.reload();                                   // clears the data that this user has loaded
+      if (drafts.size === 0 || confirm('Log out, and discard the text that you have not saved?')) session.logOut(endToken);
     } else if (await (await import('./login.js')).login()) {
       say('You are logged in.');
       refreshState();
@@ -121,9 +121,10 @@ document.addEventListener('keydown', (event) => {
   }
 });
 
-session.login = async (failure) => (await import('./login.js')).login(failure);
+onLoginNeeded(async (failure) => (await import('./login.js')).login(failure));
 document.getElementById('skip').addEventListener('click', () => main.focus());
 window.addEventListener('hashchange', open);
 tools();
 open();
 startState();
+if (session.logoutFailure) say(`This page has logged out, but the login may stay valid until it expires: ${session.logoutFailure}.`);

@@ -7,10 +7,10 @@ import { field, problem, valuesOf } from './dialog.js';
 import { fill, h } from './dom.js';
 import { isJson, jsonLines, squeezed } from './json.js';
 import { linkTo } from './path.js';
+import { drafts } from './session.js';
 import { count } from './units.js';
 
 const LONGEST_ARGUMENT = 4000;                             // longer values are given to etcdctl as a file
-const drafts = new Map();                                  // unsaved input by key, kept until the page is closed
 
 /** The unsaved input for a key, or null. */
 export const draftOf = (key) => drafts.get(toBase64(key)) ?? null;

@@ -1,7 +1,8 @@
-// The login dialog. The requests that needed it continue afterwards, so no input is lost.
-import { authenticate, session } from './api.js';
+// The login dialog. The requests that needed it continue afterwards.
+import { authenticate } from './api.js';
 import { dialog, field, problem, valuesOf } from './dialog.js';
 import { h } from './dom.js';
+import { session } from './session.js';
 
 let asking = null;
 

@@ -1,9 +1,10 @@
 // A live list with a search field and pages. The member filters and pages it, so the browser never holds more than one page.
-import { ask, session } from './api.js';
+import { ask } from './api.js';
 import { fromBase64, keyText, visible } from './bytes.js';
 import { fill, h, put } from './dom.js';
 import { linkTo } from './path.js';
 import { poll } from './poll.js';
+import { session } from './session.js';
 import { refreshState } from './state.js';
 import { count } from './units.js';
 

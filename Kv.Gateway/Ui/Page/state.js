@@ -1,6 +1,7 @@
 // State that all views share: the newest overview, whether the member responds, and whether editing is on.
-import { ask, session } from './api.js';
+import { ask } from './api.js';
 import { poll } from './poll.js';
+import { session } from './session.js';
 import { verdict } from './verdict.js';
 
 const EVERY = 5000;
@@ -58,15 +59,17 @@ export function setEditing(isOn) {
 /** Reloads the overview at once, after an action that changes it. */
 export const refreshState = () => refresh?.now();
 
-/** Reads the overview. It needs no login, but an expired token is refused, so the request is retried without it. */
+/** Reads the overview. It needs no login, and shows whether the session still lasts. */
 async function read(signal) {
-  const options = { signal, quiet: true, timeout: TIMEOUT };
+  const { token } = session;
   try {
-    return await ask('overview', {}, options);
+    const overview = await ask('overview', {}, { signal, quiet: true, timeout: TIMEOUT });
+    if (session.token !== token && !session.isOver) return await read(signal);               // the answer is from before a login
+    session.see(overview.user);
+    return overview;
   } catch (failure) {
-    if (!failure.needsLogin || session.token === null) throw failure;
-    session.expire();
-    return ask('overview', {}, options);
+    if (failure.status === 403 && session.hasBegun) session.expire();                        // the user of a certificate was deleted
+    throw failure;
   }
 }
 

@@ -92,6 +92,20 @@ public sealed class UiPageTests : IDisposable
         (await Command.RunAsync("node", [Script("tenants.js"), server.Url], limit: _patience)).Succeeded();
     }
 
+    [InteropFact("chromium", "etcdctl")]
+    public async Task The_page_forgets_a_user_whose_session_has_ended()
+    {
+        await using var server = await KvServer.StartAsync("--bcrypt-cost=4");
+        await server.RunAsync("""
+            etcdctl put payroll/all payroll-value; etcdctl put app/own mine
+            for name in root alice hidden-user; do etcdctl user add $name:$name; done
+            etcdctl role add hidden-role; etcdctl role add app
+            etcdctl role grant-permission app --prefix=true read app/; etcdctl user grant-role alice app
+            etcdctl auth enable
+            """);
+        (await Command.RunAsync("node", [Script("sessions.js"), server.Url], limit: _patience)).Succeeded();
+    }
+
     private async Task VisitAsync(string plan, KvServer[] members)
     {
         var setting = JsonSerializer.Serialize(new

@@ -57,6 +57,7 @@ exports.on = {
     await visitor.put('secret', 's');
     await visitor.put('app/own', 'mine');
     await visitor.button('Log out root').click();
+    await visitor.see('Log in to continue.');
     await visitor.reopen('#/');
     await page.getByRole('heading', { level: 1, name: /^All is well/ }).waitFor();
     await visitor.see('Only root can see which clients and keys are busy.');
@@ -74,10 +75,10 @@ exports.on = {
     await visitor.button('Edit').click();
     await visitor.field('Value of app/own').fill('mine too');
     await page.evaluate(() => sessionStorage.setItem('kv-token', 'expired.1'));
-    await visitor.button('See the difference …').click();
-    await visitor.confirm('Save');
     await visitor.see(/^Your login has expired/);
     await logIn(visitor, 'alice');
+    await visitor.button('See the difference …').click();
+    await visitor.confirm('Save');
     await visitor.hear(/^Saved as revision/);
     assert.strictEqual(String(await visitor.get('app/own')), 'mine too');
     await visitor.button('Log out alice').click();
