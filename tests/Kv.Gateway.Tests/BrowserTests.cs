@@ -177,6 +177,7 @@ public sealed class BrowserTests(BrowserTests.Member member) : IClassFixture<Bro
         node.Set(member.Node);
         await using var gateway = new MappedGateway(Configured.Options(""), node, new NodeMetrics(new MetricsRegistry()), app.Services);
         gateway.Map(app);
+        gateway.Protocols.Context.Listening.SetResult();       // the fixture's gateway already does the background work
         await app.StartAsync();
 
         var endpoint = new Uri(app.Urls.Single()).Authority;

@@ -67,9 +67,9 @@ public sealed class TenantCommandTests(TenantsHost host) : IClassFixture<Tenants
         var runs = await Task.WhenAll(Enumerable.Range(0, 8).Select(number => host.RunAsync($"add rival{number} --prefix rival/")));
         var (winner, _) = Assert.Single(runs.Index(), static run => run.Item.ExitCode == 0);
         Assert.Equal(0, (await host.RunAsync($"add rival{winner} --prefix rival/")).ExitCode);
-        Assert.Contains("rival", (await host.Teams.Member.GetAsync("/metrics")).Body, StringComparison.Ordinal);
+        Assert.Contains("rival", await host.MetricsAsync(await host.Teams.Member.RootAsync()), StringComparison.Ordinal);
 
         await host.RunAsync($"remove rival{winner}");
-        Assert.DoesNotContain("\"rival", (await host.Teams.Member.GetAsync("/metrics")).Body, StringComparison.Ordinal);
+        Assert.DoesNotContain("\"rival", await host.MetricsAsync(await host.Teams.Member.RootAsync()), StringComparison.Ordinal);
     }
 }

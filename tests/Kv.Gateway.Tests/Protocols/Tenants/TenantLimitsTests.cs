@@ -69,10 +69,10 @@ public sealed class TenantLimitsTests : IAsyncLifetime
     [Fact]
     public async Task The_metrics_on_the_client_port_name_tenants_only_for_root()
     {
-        Assert.Contains("tenant=\"b\"", await MetricsAsync(await Member.RootAsync()), StringComparison.Ordinal);
+        Assert.Contains("tenant=\"b\"", await _host.MetricsAsync(await Member.RootAsync()), StringComparison.Ordinal);
         foreach (var login in (Metadata[])[_a, []])
         {
-            var page = await MetricsAsync(login);
+            var page = await _host.MetricsAsync(login);
             Assert.Contains("etcd_server_has_leader 1", page, StringComparison.Ordinal);
             Assert.DoesNotContain("tenant=\"b\"", page, StringComparison.Ordinal);
         }
@@ -116,7 +116,7 @@ public sealed class TenantLimitsTests : IAsyncLifetime
         await Member.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 }, _b);
         await Member.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 1 }, _a);
         await Teams.CreateSessionAsync("a");
-        Assert.Contains("kvactors_tenant_leases{tenant=\"a\"} 98\n", await MetricsAsync(await Member.RootAsync()), StringComparison.Ordinal);
+        Assert.Contains("kvactors_tenant_leases{tenant=\"a\"} 98\n", await _host.MetricsAsync(await Member.RootAsync()), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -257,13 +257,6 @@ public sealed class TenantLimitsTests : IAsyncLifetime
     }
 
     private static PutRequest Put(string key, int bytes = 1) => new() { Key = B(key), Value = ByteString.CopyFrom(new byte[bytes]) };
-
-    private async Task<string> MetricsAsync(Metadata login)
-    {
-        using var http = new HttpClient();
-        http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", login.GetValue("token"));
-        return await http.GetStringAsync(new Uri($"http://{Member.Endpoint}/metrics"));
-    }
 
     private async Task FillAsync()
     {

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Grpc.Core;
 using Kv.Gateway.Tests.Commands;
 using Kv.Gateway.Tests.Consul;
 using Xunit;
@@ -20,6 +21,13 @@ public sealed class TenantsHost : IAsyncLifetime
     public ValueTask DisposeAsync() => Teams.DisposeAsync();
 
     public async Task<JsonNode> ShowAsync(string name) => JsonNode.Parse((await RunAsync($"show {name} -w json", name)).Output)!["tenants"]![0]!;
+
+    public async Task<string> MetricsAsync(Metadata login)
+    {
+        using var http = new HttpClient();
+        http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", login.GetValue("token"));
+        return await http.GetStringAsync(new Uri($"http://{Teams.Member.Endpoint}/metrics"));
+    }
 
     /// <summary>Runs <c>kvactors tenant</c>.</summary>
     internal Task<CommandRun> RunAsync(string arguments, string user = "root") =>
