@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Akka.Event;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Event;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 

@@ -43,7 +43,7 @@ public class BackupFormatTests
             byte[] flipped = [.. whole];
             flipped[bit / 8] ^= (byte)(1 << (bit % 8));
             Assert.Throws<InvalidDataException>(() => ObjectEnvelope.Open("name", flipped, keys));
-            Assert.Throws<InvalidDataException>(() => ObjectEnvelope.Open("name", whole[..(bit / 8)], keys));
+            Assert.Throws<InvalidDataException>(() => ObjectEnvelope.Open("name", whole.AsMemory(0, bit / 8), keys));
         }
     }
 
