@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Kv.Actors.Model;
 using Kv.Actors.Remoting;
 using Kv.Gateway.Http;
 
@@ -90,8 +91,13 @@ internal sealed partial class PeerGuard
         return key.Length > 0 && IsOwnUrl(handshake.Target) && Trust.AcceptsCaller(key, default) && handshake.IsSigned(context.Request);
     }
 
+    /// <summary>Akka.Remote writes host names in lower case.</summary>
     private bool IsOwnUrl(string url) =>
-        _settings.AdvertisePeerUrls.Contains(url) || (Member is { } member && View.Members.Find(member.Status.Self)?.PeerUrls.Contains(url) == true);
+        _settings.AdvertisePeerUrls.Contains(url, StringComparer.OrdinalIgnoreCase) || (Member is { } member && MemberAt(url) == member.Status.Self);
+
+    /// <summary>Returns the member that has a peer URL; 0 for none.</summary>
+    private NodeId MemberAt(string url) =>
+        View.Members.All.FirstOrDefault(member => member.PeerUrls.Contains(url, StringComparer.OrdinalIgnoreCase))?.Id ?? default;
 
     /// <summary>Accepts a key from now on if its request has an administrator's password.</summary>
     /// <exception cref="IOException">The password cannot be verified now.</exception>

@@ -1,4 +1,3 @@
-using Kv.Actors.Model;
 using Kv.Actors.Remoting;
 
 namespace Kv.Gateway.Peers;
@@ -71,14 +70,10 @@ internal sealed partial class PeerGuard
 
     private bool AcceptsListener(StreamCall call, string key)
     {
-        var to = MemberCalledBy(call);
+        // No member must answer a question about members, or the call of an Akka node that is no member.
+        var to = call.Head.Kind == PeerStreamKind.Akka ? MemberAt(call.Url) : call.Head.To;
         return to.Value == 0 || Trust.AcceptsListener(key, to, call.Url) || (call.IsTls && CertificatesIdentify);
     }
-
-    /// <summary>Returns the member that must answer; 0 for a question about members, and for an Akka node that is no member.</summary>
-    private NodeId MemberCalledBy(StreamCall call) => call.Head.Kind == PeerStreamKind.Akka
-        ? View.Members.All.FirstOrDefault(member => member.PeerUrls.Contains(call.Url))?.Id ?? default
-        : call.Head.To;
 }
 
 /// <summary>A request for a stream.</summary>

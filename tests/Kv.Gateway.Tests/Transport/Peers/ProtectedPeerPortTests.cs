@@ -126,6 +126,20 @@ public sealed class ProtectedPeerPortTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Only_members_open_streams_of_the_Akka_cluster()
+    {
+        await _cluster.ProtectAsync("--akka-cluster");
+        var head = new PeerStreamHead(PeerStreamKind.Akka, default, default, default);
+        await Eventually.HoldsAsync(() => _cluster["a"].AkkaCluster.Report()?.Nodes.Count(static node => node.State == "up") == 3);
+
+        var refusal = await Assert.ThrowsAsync<IOException>(() => _stranger.ConnectAsync(_cluster.UrlOf("a"), head, CancellationToken.None));
+
+        Assert.Contains("has no peer certificate and no member's key", refusal.Message, StringComparison.Ordinal);
+        var member = Assert.IsType<PeerTransport>(_cluster["b"].Setup.Transport);
+        await using var stream = await member.ConnectAsync(_cluster.UrlOf("a"), PeerStreamKind.Akka, default, CancellationToken.None);
+    }
+
+    [Fact]
     public async Task Pages_with_data_need_an_administrator()
     {
         await _cluster.ProtectAsync();
