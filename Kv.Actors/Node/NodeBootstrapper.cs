@@ -166,7 +166,10 @@ internal sealed class NodeBootstrapper
 
         var network = _host.Network ?? throw new InvalidDataException(
             "A setting cannot be used: kv.peer.listen-urls names URLs, but this node was started without a network; set it to []");
-        return new PeerTransport(network(settings), settings.Peers, _connectMargin + settings.ElectionTimeout, _host.Clock) { PeerUrls = settings.AdvertisePeerUrls };
+        return new PeerTransport(network(settings), settings.Peers, _connectMargin + settings.ElectionTimeout, _host.Clock)
+        {
+            PeerUrls = settings.AdvertisePeerUrls,
+        };
     }
 
     private NodeSetup Compose(StartedMember started, ActorSystem system, DataDirectory directory, IPeerTransport transport, ICheckpointStore checkpoints)

@@ -46,7 +46,8 @@ internal static class StartMessages
     public static string NeedsCredential(KvSettings settings) =>
         "the cluster has authentication or client certificates, and admits no process without a credential. "
         + "Set ETCD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD_FILE to root's current password; it is sent only to the other members in --initial-cluster. "
-        + $"Without that password, remove the member that had this peer URL, if there is one, and add this one: {Join(settings)}";
+        + "A peer certificate that only members can have works too, also for an embedded member. "
+        + $"Without either, remove the member that had this peer URL, if there is one, and add this one: {Join(settings)}";
 
     /// <summary>No member has answered a member that joins.</summary>
     public static string NoAnswer(IEnumerable<string> urls, string? whyNotRestored) =>
