@@ -39,8 +39,9 @@ internal static class SecurityRules
             var open = member.Health.Ports.Select(port => LackOf(port, cluster.HasUsers)).OfType<string>().ToList();
             if (open.Count > 0)
             {
+                var lack = cluster.HasUsers ? "TLS" : "TLS or authentication";
                 var finding = member.Warn(
-                    "port-open", open.Count, $"{member.Name} is open to the network without TLS or authentication.",
+                    "port-open", open.Count, $"{member.Name} is open to the network without {lack}.",
                     "Unless the network is trusted, use https URLs with certificates, --peer-client-cert-auth, and users or --client-cert-auth.");
                 yield return finding with { Severity = Severity.Notice, NeedsLogin = true, Detail = $"{Words.List(open)}." };
             }
@@ -51,7 +52,7 @@ internal static class SecurityRules
     {
         { HasTls: false, IsPeer: false } when !hasUsers => $"{port.Url} has no TLS or users",
         { HasTls: false } => $"{port.Url} has no TLS",
-        { NeedsCertificate: false, IsPeer: true } => $"{port.Url} requires no certificate",
+        { NeedsCertificate: false, IsPeer: true } when !hasUsers => $"{port.Url} requires no certificate",
         { NeedsCertificate: false } when !hasUsers => $"{port.Url} has no users",
         _ => null,
     };

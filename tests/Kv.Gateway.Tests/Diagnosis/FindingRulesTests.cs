@@ -120,6 +120,7 @@ public sealed partial class FindingRulesTests
         ["no backup"] = ("no-backup", Of(Leader() with { Figures = new() { Health = new() } })),
         ["TLS alone"] = ("port-open", With(new() { Ports = { new PortFigures { HasTls = true } } })),
         ["TLS and users"] = ("", With(new() { Ports = { new PortFigures { HasTls = true } } }) with { HasUsers = true }),
+        ["users close the peer port"] = ("", With(new() { Ports = { new PortFigures { HasTls = true, IsPeer = true } } }) with { HasUsers = true }),
         ["a tenant's shares"] = (
             "tenant-key-memory-limit tenant-leases-limit",
             WithTenant(_tenant with { KeyMemoryBytes = 9, KeyMemoryShareBytes = 9, Leases = 9, LeaseShare = 10 })),
