@@ -10,6 +10,9 @@ namespace Kv.Actors.Peers;
 /// </content>
 internal sealed partial class PeersActor
 {
+    /// <summary>Release 0.5.0 knows no refusals, and logs this as its reason to wait. Without one it would advise a recovery.</summary>
+    private const string UpdateFirst = "the cluster admits no process without a credential, and release 0.5.0 has none: update this member";
+
     private void ReceiveFromStranger(PeerMessage message)
     {
         switch (message)
@@ -44,7 +47,7 @@ internal sealed partial class PeersActor
 
         Refuse(ask, $"the process at {string.Join(',', ask.PeerUrls)} has no peer certificate, no member's key, and not root's password");
         var connection = _connect(new ClusterMember(default, "", ask.PeerUrls, [], IsLearner: false));
-        connection.TrySend(new PeerMessage.MemberListResponse([], [], ask.Number) { NeedsCredential = true });
+        connection.TrySend(new PeerMessage.MemberListResponse([], [], ask.Number) { NeedsCredential = true, Wait = UpdateFirst });
         connection.Close();
     }
 

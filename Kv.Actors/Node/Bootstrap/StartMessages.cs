@@ -45,7 +45,8 @@ internal static class StartMessages
     /// <summary>The cluster is protected, and this process has no credential.</summary>
     public static string NeedsCredential(KvSettings settings) =>
         "the cluster has authentication or client certificates, and admits no process without a credential. "
-        + "Set ETCD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD_FILE to root's current password; it is sent only to the other members in --initial-cluster. "
+        + "Set ETCD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD_FILE to root's current password. "
+        + "If it is set, the password is wrong or outdated, or --initial-cluster lists no other running member: only those are sent the password. "
         + "A peer certificate that only members can have works too, also for an embedded member. "
         + $"Without either, remove the member that had this peer URL, if there is one, and add this one: {Join(settings)}";
 

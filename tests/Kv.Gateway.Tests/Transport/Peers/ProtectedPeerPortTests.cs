@@ -73,6 +73,7 @@ public sealed class ProtectedPeerPortTests : IAsyncDisposable
         var answer = await AskAsync(new PeerMessage.MemberListRequest([_cluster.UrlOf("d")], Number: 7), before: removed);
 
         Assert.True(answer.NeedsCredential);
+        Assert.Contains("update this member", answer.Wait, StringComparison.Ordinal);
         Assert.Empty(answer.Members);
         Assert.Equal(default, answer.Lineage);
         await _cluster.HasNewWriteAsync(victim);
