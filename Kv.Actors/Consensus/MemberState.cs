@@ -23,8 +23,8 @@ internal sealed record MemberState(
     /// <summary>The applied entries that wait for the continuous backup; null without one.</summary>
     public AppliedLog? AppliedLog { get; init; }
 
-    /// <summary>The members that this one has bootstrapped with or was told about when it joined. They apply until its state lists it.</summary>
-    public MemberSet MembersAtStart { get; init; } = MemberSet.Empty;
+    /// <summary>The member's identity at its start.</summary>
+    public MemberIdentity Identity { get; init; } = new(Status.Self, Status.Cluster, [], []);
 
     /// <summary>Whether this run has published the member, so that its state has everything that was committed before the start.</summary>
     public bool IsPublished { get => _isPublished; set => _isPublished = value; }

@@ -9,7 +9,6 @@ using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Extensions;
 using Kv.Actors.Lease;
 using Kv.Actors.Lineages;
-using Kv.Actors.Membership;
 using Kv.Actors.Messaging;
 using Kv.Actors.Metrics;
 using Kv.Actors.Monitoring;
@@ -188,7 +187,7 @@ internal sealed class NodeBootstrapper
             new ReceivedSnapshots(_disk, directory.SnapPath) { Checkpoints = checkpoints })
         {
             Checkpoints = checkpoints,
-            MembersAtStart = identity.Members.Aggregate(MemberSet.Empty, static (set, known) => set.With(known)),
+            Identity = identity,
             AppliedLog = _backupStore is null ? null : new AppliedLog(settings.ContinuousBackup.BufferBytes),
         };
         member.Status.ServedBefore = _host.IsCopy ? 0 : started.IncarnationFile.PreviousStop;      // a copy gives whatever its log has

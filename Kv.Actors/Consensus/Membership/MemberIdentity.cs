@@ -11,7 +11,7 @@ namespace Kv.Actors.Membership;
 /// </summary>
 /// <remarks><code>
 ///  {"member":"8211f1d0f64f3269","cluster":"ef37ad9dc622a7c4","log":"0b3c…-…","logAfter":1,"founders":[{"id":…,"peerURLs":[…],"name":"a"}],"known":[…],
-///   "removed":true,"lineage":{…}}
+///   "removed":true,"backupSecret":"9f86…","lineage":{…}}
 /// </code></remarks>
 /// <param name="InitialMembers">The initial members of a new cluster; empty for a member that joined.</param>
 /// <param name="Known">The members that this member was told about when it joined or, if it was removed, the last members that it knew.</param>
@@ -39,6 +39,9 @@ internal sealed record MemberIdentity(
 
     /// <summary>Whether the member got its id from a list that may have been outdated, so that the id may have served before.</summary>
     public bool MayHaveServed { get; init; }
+
+    /// <summary>The secret that proves that the member has the backup from which its cluster was restored; empty without one.</summary>
+    public string BackupSecret { get; init; } = "";
 
     /// <summary>The members that the identity names, this one included.</summary>
     public IEnumerable<ClusterMember> Members => Known.Concat(InitialMembers).DistinctBy(static member => member.Id);
@@ -77,6 +80,11 @@ internal sealed record MemberIdentity(
             json.WriteBoolean("mayHaveServed", true);
         }
 
+        if (BackupSecret.Length > 0)
+        {
+            json.WriteString("backupSecret", BackupSecret);
+        }
+
         if (Lineage != Lineage.None)
         {
             json.WritePropertyName("lineage");
@@ -105,6 +113,7 @@ internal sealed record MemberIdentity(
             Rejoined = MemberJson.Flag(read, "rejoined") ?? false,
             StaysLearner = MemberJson.Flag(read, "staysLearner") ?? false,
             MayHaveServed = MemberJson.Flag(read, "mayHaveServed") ?? false,
+            BackupSecret = MemberJson.Text(MemberJson.Field(read, "backupSecret", JsonValueKind.String)) ?? "",
             Lineage = MemberJson.Field(read, "lineage", JsonValueKind.Object) is { } lineage ? LineageJson.Read(lineage) : Lineage.None,
             LogAfter = MemberJson.Field(read, "logAfter", JsonValueKind.Number) switch
             {

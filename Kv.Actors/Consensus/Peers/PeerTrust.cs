@@ -9,7 +9,8 @@ namespace Kv.Actors.Peers;
 /// <code>
 ///  a key counts if                                    which covers
 ///  a member has published it                          every member that has served
-///  it answers at the URL of a member without a key    initial, restored and added members, until they publish theirs
+///  it answers at the URL of a member without a key    initial and added members, until they publish theirs
+///  it also proves there that it has the backup        restored members, whose machines may be gone
 ///  it came with root's password                       processes that join by themselves, and members that have lost their key
 ///  a member whose key counts lists it                 members that were added while this one was behind
 /// </code>
@@ -20,10 +21,13 @@ namespace Kv.Actors.Peers;
 /// <param name="Reports">The last answer from each member's peer URL, by member id.</param>
 internal sealed record PeerTrust(MemberSet Members, ImmutableList<string> Admitted, ImmutableDictionary<NodeId, KeyReport> Reports)
 {
+    /// <summary>Whether the cluster was restored from a backup that has a secret.</summary>
+    public bool IsRestored { get; init; }
+
     /// <summary>The keys that this member confirms to others. Those of <see cref="Admitted"/> have no id.</summary>
     public IEnumerable<MemberKey> Keys => Members.All
-        .Where(static member => member.Key.Length > 0)
-        .Select(static member => new MemberKey(member.Id, member.Key))
+        .Select(member => new MemberKey(member.Id, ReportOf(member) is { HasBackup: true } report ? report.Key : member.Key))
+        .Where(static known => known.Key.Length > 0)
         .Concat(Admitted.Select(static key => new MemberKey(default, key)));
 
     /// <summary>Whether a member of release 0.5.0 has answered at its URL.</summary>
@@ -55,17 +59,37 @@ internal sealed record PeerTrust(MemberSet Members, ImmutableList<string> Admitt
     private bool RunsOlderRelease(ClusterMember member) => ReportOf(member) is { Key.Length: 0 };
 
     /// <summary>Returns the answer from a member's URL, unless another process has given it.</summary>
-    private KeyReport? ReportOf(ClusterMember member) =>
-        Reports.GetValueOrDefault(member.Id) is { } report && member.PeerUrls.Contains(report.Url) && MayHave(member, report.Key) ? report : null;
+    private KeyReport? ReportOf(ClusterMember member)
+    {
+        if (Reports.GetValueOrDefault(member.Id) is not { } report || !member.PeerUrls.Contains(report.Url))
+        {
+            return null;
+        }
 
-    /// <summary>A member that has published a key has none again if it has gone back to 0.5.0 during the update.</summary>
-    private bool MayHave(ClusterMember member, string key) => member.Key.Length == 0 || member.Key == key || (key.Length == 0 && Members.HasOlderRelease);
+        return MayHave(member, report.Key) || (member.Key.Length == 0 && report.HasBackup) ? report : null;
+    }
+
+    /// <summary>Whether the process at a member's URL is that member if it has this key, and proves nothing else.</summary>
+    private bool MayHave(ClusterMember member, string key)
+    {
+        if (member.Key.Length > 0)
+        {
+            return member.Key == key || (key.Length == 0 && Members.HasOlderRelease);      // it may have gone back to 0.5.0 during the update
+        }
+
+        var wasAdded = member.Name.Length == 0;
+        return !IsRestored || wasAdded || member.HasServedWithoutKey;
+    }
 }
 
 /// <summary>The answer of the process at a member's peer URL to the question for its keys.</summary>
 /// <param name="Key">The key that it has proved; empty if it runs release 0.5.0.</param>
 /// <param name="Others">Its <see cref="PeerTrust.Keys"/>.</param>
-internal sealed record KeyReport(string Url, string Key, ImmutableArray<MemberKey> Others);
+internal sealed record KeyReport(string Url, string Key, ImmutableArray<MemberKey> Others)
+{
+    /// <summary>Whether it has proved that it has the backup from which this member was restored.</summary>
+    public bool HasBackup { get; init; }
+}
 
 /// <summary>A key and the member that has it.</summary>
 internal readonly record struct MemberKey(NodeId Member, string Key);

@@ -83,7 +83,7 @@ internal static class EtcdDataMigration
 
             checkpoint.Save(disk, $"{path}/member/snap", clock);
             var lineage = new Lineage(0, LineageOrigin.Restore, checkpoint.Basis).Replacing(metadata.Lineage);
-            IdentityFile.Write(disk, path, identity with { Lineage = lineage });
+            IdentityFile.Write(disk, path, identity with { Lineage = lineage, BackupSecret = RestoreSecret.Of(checkpoint.Root.Auth) });
             DataDirectory.Claim(disk, path);
             var root = checkpoint.Root;
             return new MigratedEtcdData(index, term, root.Kv.CurrentRevision, root.Kv.Stats.Keys, root.Leases.Count);

@@ -246,8 +246,15 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
     }
 
     /// <summary>A late member copies the others' data: the backup directory may by now have a newer backup than the one that they restored.</summary>
-    private StartPlan.Join JoinRestored(ClusterMember self, PeerMessage.MemberListResponse answer) =>
-        new(NewIdentity.FromAnswer(self, answer) with { MayHaveServed = answer.MayBeBehind || !settings.JoinsExistingCluster }, SkipsRestore: true);
+    private StartPlan.Join JoinRestored(ClusterMember self, PeerMessage.MemberListResponse answer)
+    {
+        var identity = NewIdentity.FromAnswer(self, answer) with
+        {
+            MayHaveServed = answer.MayBeBehind || !settings.JoinsExistingCluster,
+            BackupSecret = disk.Backup?.Plan?.Backup.Secret ?? "",
+        };
+        return new StartPlan.Join(identity, SkipsRestore: true);
+    }
 
     /// <summary>Whether the learner at this member's URL was added at the request of an earlier start, and not by an operator.</summary>
     private bool WasReadmitted(ClusterMember self) => self.IsLearner && disk.IsRejoining == true;

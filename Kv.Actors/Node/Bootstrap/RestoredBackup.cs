@@ -105,7 +105,7 @@ internal sealed class RestoredBackup
             lineage = lineage.Replacing(current.Lineage, current.Revision);
         }
 
-        return new RestoredBackup(initial with { Lineage = lineage }, checkpoint);
+        return new RestoredBackup(initial with { Lineage = lineage, BackupSecret = RestoreSecret.Of(checkpoint.Root.Auth) }, checkpoint);
     }
 
     /// <summary>Returns the same backup with <see cref="Lineage.InheritsLeases"/>, unless an older release could restore it too.</summary>

@@ -53,7 +53,8 @@ internal static class StartMessages
     /// <summary>No member has answered a member that joins.</summary>
     public static string NoAnswer(IEnumerable<string> urls, string? whyNotRestored) =>
         "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "
-        + string.Join(',', urls) + NotRestored(whyNotRestored);
+        + string.Join(',', urls) + NotRestored(whyNotRestored)
+        + ". If they run, check that they can call this member's peer URL: with authentication, they otherwise answer only with ETCD_ROOT_PASSWORD";
 
     /// <summary>The member has no data, and an etcd answers at the peer URL of another initial member.</summary>
     public static string BesideEtcd(string url) =>

@@ -78,7 +78,7 @@ internal sealed partial class PeerGuard
     /// <summary>Serves <see cref="KeySurvey.Path"/>: it proves this member's key to any caller, and lists the other keys to a member.</summary>
     public Task AnswerKeysAsync(HttpContext context)
     {
-        var body = Encoding.UTF8.GetBytes(IsFromMember(context) ? KeySurvey.Format(Trust.Keys) : "");
+        var body = Encoding.UTF8.GetBytes(_survey!.Format(Key.Fingerprint, IsFromMember(context) ? Trust.Keys : []));
         KeyHandshake.Read(context.Request).Answer(context.Response, Key, StatusCodes.Status200OK, body);
         return TextResponses.Write(context, StatusCodes.Status200OK, TextResponses.Text, body, noSniff: true);
     }

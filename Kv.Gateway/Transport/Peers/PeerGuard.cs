@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Kv.Actors.Auth;
+using Kv.Actors.Membership;
 using Kv.Actors.Peers;
 using Kv.Actors.Remoting;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
+using Kv.Actors.State;
 using Kv.Gateway.Config;
 using Kv.Persistence.Io;
 using Microsoft.AspNetCore.Http.Features;
@@ -26,8 +28,8 @@ internal sealed partial class PeerGuard : IAsyncDisposable
 
     private const string Distrust = $"{PeerTransport.NoCredential} for a cluster with authentication or client certificates. {Remedy}";
 
-    private const string Remedy = "A member that has lost member/kvactors-key, or is new and cannot be called at its peer URL, needs root's current password "
-        + "in ETCD_ROOT_PASSWORD. Release 0.5.0 cannot return once all members are updated";
+    private const string Remedy = "A member needs root's current password in ETCD_ROOT_PASSWORD if it has lost member/kvactors-key, "
+        + "lacks the backup that the others have restored, or is new and cannot be called at its peer URL. Release 0.5.0 cannot return once all members are updated";
 
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(1);
 
@@ -77,7 +79,10 @@ internal sealed partial class PeerGuard : IAsyncDisposable
         {
             var view = View;
             var admitted = Volatile.Read(ref _admitted).Where(admission => admission.HoldsIn(view.Auth));
-            return new PeerTrust(view.Members, [.. admitted.Select(static admission => admission.Key)], _survey?.Reports ?? []);
+            return new PeerTrust(view.Members, [.. admitted.Select(static admission => admission.Key)], _survey?.Reports ?? [])
+            {
+                IsRestored = Member is { } member && IsRestored(member, view.Auth),
+            };
         }
     }
 
@@ -85,7 +90,8 @@ internal sealed partial class PeerGuard : IAsyncDisposable
     /// <param name="getKeys">Requests <see cref="KeySurvey.Path"/> at a peer URL.</param>
     public void Start(IPeerStreamServer server, Func<string, CancellationToken, Task<PeerPage>> getKeys)
     {
-        _survey = new KeySurvey(getKeys, _settings.ElectionTimeout + TimeSpan.FromSeconds(0.5), _clock);       // less than the caller waits for its stream
+        var timeout = _settings.ElectionTimeout + TimeSpan.FromSeconds(0.5);       // less than the caller waits for its stream
+        _survey = new KeySurvey(getKeys, () => Member?.Identity.BackupSecret ?? "", timeout, _clock);
         Volatile.Write(ref _server, server);
         _checking = CheckAsync();
     }
@@ -105,6 +111,18 @@ internal sealed partial class PeerGuard : IAsyncDisposable
         _timer.Dispose();
         await _checking.WaitAsync(2 * _checkInterval, _clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);      // the disk may hang
         _logins.Dispose();
+    }
+
+    /// <summary>A member that has joined may not have the secret. Until it is published, it has to trust the members that it was told about.</summary>
+    private static bool IsRestored(MemberState member, AuthState? auth)
+    {
+        if (member.Status.Lineage.Origin is not (LineageOrigin.Restore or LineageOrigin.RestoreAtStart))
+        {
+            return false;
+        }
+
+        var hasRestoredSecret = member.Identity is { BackupSecret.Length: > 0, InitialMembers.IsEmpty: false };
+        return hasRestoredSecret || auth is null || (member.IsPublished && RestoreSecret.Of(auth).Length > 0);
     }
 
     private static bool HasCertificate(HttpContext context) => context.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is not null;

@@ -55,7 +55,11 @@ internal sealed class PeerViews
         }
 
         var root = member.PublishedState.Current;
-        var members = root.Members.Find(member.Status.Self) is null ? member.MembersAtStart : root.Members;
+
+        // Until its state lists it, a member knows those that it has bootstrapped with or was told about when it joined.
+        var members = root.Members.Find(member.Status.Self) is null
+            ? member.Identity.Members.Aggregate(MemberSet.Empty, static (set, known) => set.With(known))
+            : root.Members;
         return new PeerView(_isProtectedBySettings || root.Auth.IsEnabled, members, root.Auth);
     }
 

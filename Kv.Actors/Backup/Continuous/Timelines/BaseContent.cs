@@ -26,6 +26,7 @@ internal sealed class BaseContent
             var metadata = EtcdSchema.ReadMetadata(new BoltBucketSource(reader));
             Meta = NodeCheckpoint.ReadRaft(new OpenCheckpoint(new CheckpointInfo("", 0, 0), reader, reader.Name)).Meta;
             (Segments, Lineage, Members) = (SegmentManifest.Read(reader), metadata.Lineage, EtcdMetadataMapper.MembersOf(metadata));
+            Secret = RestoreSecret.In(reader);
             Revision = Math.Max(Math.Max(1, metadata.CompactRevision), Segments is [.., var last] ? last.Last.Main : 0);
         }
         catch (Exception bad) when (bad is DamagedFileException or JsonException or ArgumentException)
@@ -46,6 +47,9 @@ internal sealed class BaseContent
 
     /// <summary>The members of the cluster.</summary>
     public MemberSet Members { get; }
+
+    /// <summary>See <see cref="RestoreSecret"/>.</summary>
+    public string Secret { get; }
 
     /// <summary>The manifest.</summary>
     public ReadOnlySpan<byte> Bytes => _manifest.Span;

@@ -226,6 +226,7 @@ internal sealed class TimelineChoice
             Name = new BackupFile(timeline.Name.Cluster, default, position.Revision),
             Index = position.Index,
             AppliedAt = position.Time,
+            Secret = content.Secret,
         };
 
     /// <param name="End">Its newest state, which the names of its objects show.</param>

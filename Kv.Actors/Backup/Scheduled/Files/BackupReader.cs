@@ -29,6 +29,7 @@ internal static class BackupReader
                 Index = metadata.ConsistentIndex,
                 Bytes = encrypted?.StoredBytes ?? file.Length,
                 Key = encrypted?.Header.Key,
+                Secret = RestoreSecret.In(reader),
                 IsSuspect = metadata.Alarms.Any(static alarm => alarm.Alarm == AlarmType.Corrupt),
             };
         }

@@ -29,6 +29,9 @@ internal sealed record StoredBackup(string Path, long Revision, Lineage Lineage,
     /// <summary>Id of the key that encrypts the file; null for a plain file.</summary>
     public uint? Key { get; init; }
 
+    /// <summary>See <see cref="State.RestoreSecret"/>. For a continuous backup it is that of a base, which may be outdated.</summary>
+    public string Secret { get; init; } = "";
+
     /// <summary>Whether it was written while the CORRUPT alarm was raised, as release 0.1.0 did.</summary>
     public bool IsSuspect { get; init; }
 

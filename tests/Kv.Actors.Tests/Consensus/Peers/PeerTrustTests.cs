@@ -9,7 +9,8 @@ namespace Kv.Actors.Tests.Peers;
 /// <summary>Tests which keys count as those of members.</summary>
 public sealed class PeerTrustTests
 {
-    private static readonly ClusterMember _served = Member(1, "one"), _added = Member(2, key: "") with { ClientUrls = [] }, _older = Member(3, key: "");
+    private static readonly ClusterMember _served = Member(1, "one"), _older = Member(3, key: "");
+    private static readonly ClusterMember _added = Member(2, key: "") with { Name = "", ClientUrls = [] };
 
     [Fact]
     public void A_published_key_counts_and_the_address_of_its_member_does_not()
@@ -36,6 +37,21 @@ public sealed class PeerTrustTests
         Assert.False((trust with { Members = trust.Members.With(Member(2, "published")) }).AcceptsCaller("two", _added.Id));
         Assert.False((trust with { Members = trust.Members.With(_added with { PeerUrls = ["http://moved"] }) }).AcceptsCaller("two", _added.Id));
         Assert.False((trust with { Members = trust.Members.Without(_added.Id) }).AcceptsCaller("two", _added.Id));
+    }
+
+    [Fact]
+    public void A_restored_member_also_has_to_prove_the_backup()
+    {
+        var restored = Member(4, key: "") with { ClientUrls = [] };
+        var trust = Trust([restored, _added], (restored, "four", []), (_added, "two", [])) with { IsRestored = true };
+        var proved = trust with { Reports = trust.Reports.SetItem(restored.Id, trust.Reports[restored.Id] with { HasBackup = true }) };
+
+        Assert.False(trust.AcceptsCaller("four", restored.Id));
+        Assert.False(trust.AcceptsListener("four", restored.Id, UrlOf(restored)));
+        Assert.False(trust.AcceptsListener("", restored.Id, UrlOf(restored)));
+        Assert.True(trust.AcceptsCaller("two", _added.Id));
+        Assert.True(proved.AcceptsListener("four", restored.Id, UrlOf(restored)));
+        Assert.Equal([new MemberKey(restored.Id, "four")], proved.Keys);
     }
 
     [Fact]
