@@ -114,6 +114,7 @@ internal sealed class OutOfMemoryWatch : IDisposable
         _stop(stack);
         if (_ownsProcess)
         {
+            _exit.IsLogged = true;                             // the exit itself may fail to allocate
             ThisProcess.EndWith(1);
         }
 

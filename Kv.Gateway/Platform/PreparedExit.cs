@@ -14,6 +14,8 @@ internal sealed class PreparedExit
     private readonly string _text;
     private readonly byte[] _line = [];
     private readonly nint _exit;
+    private volatile bool _isLogged;
+    private int _runs;
 
     public PreparedExit(string line)
     {
@@ -29,16 +31,24 @@ internal sealed class PreparedExit
         WriteAndCall(bytes: 0, NativeLibrary.GetExport(program, "abs"));
     }
 
-    /// <summary>Ends the process.</summary>
+    /// <summary>Whether the log already has the reason, so that the exit writes no line.</summary>
+    public bool IsLogged { get => _isLogged; set => _isLogged = value; }
+
+    /// <summary>Ends the process. It returns if another thread is doing that, which a collection can suspend after its line.</summary>
     public void Run()
     {
+        if (Interlocked.Increment(ref _runs) > 1)
+        {
+            return;
+        }
+
         if (OperatingSystem.IsWindows())
         {
             Environment.FailFast(_text);
         }
         else
         {
-            WriteAndCall(_line.Length, _exit);
+            WriteAndCall(_isLogged ? 0 : _line.Length, _exit);
         }
     }
 
