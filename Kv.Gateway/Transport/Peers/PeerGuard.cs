@@ -29,7 +29,8 @@ internal sealed partial class PeerGuard : IAsyncDisposable
     private const string Distrust = $"{PeerTransport.NoCredential} for a cluster with authentication or client certificates. {Remedy}";
 
     private const string Remedy = "A member needs root's current password in ETCD_ROOT_PASSWORD if it has lost member/kvactors-key, "
-        + "lacks the backup that the others have restored, or is new and cannot be called at its peer URL. Release 0.5.0 cannot return once all members are updated";
+        + "lacks the backup that the others have restored, or is new and cannot be called at its peer URL. "
+        + "Release 0.5.0 cannot return once all members are updated";
 
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(1);
 
