@@ -19,7 +19,7 @@ internal sealed class ByLedger() : HashCodeMessageExtractor(30)
 }
 
 /// <summary>A persistent list of numbers. As the singleton, it also prints the machine's monotonic time ten times a second.</summary>
-internal sealed class Ledger : ReceivePersistentActor, IWithTimers
+internal sealed class Ledger : ReceivePersistentActor
 {
     public const string Singleton = "singleton";
 
@@ -27,6 +27,7 @@ internal sealed class Ledger : ReceivePersistentActor, IWithTimers
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private readonly List<long> _numbers = [];
+    private ICancelable? _beats;
 
     public Ledger(string id)
     {
@@ -49,18 +50,28 @@ internal sealed class Ledger : ReceivePersistentActor, IWithTimers
             }
         });
         Command<Show>(_ => Sender.Tell(string.Join(' ', _numbers)));
-        Command<string>(static _ => Console.WriteLine($"beat {Stopwatch.GetTimestamp()}"));
+        Command<Beat>(static beat => Console.WriteLine($"beat {beat.Sent}"));
     }
 
     public override string PersistenceId { get; }
-
-    public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
         if (PersistenceId == Singleton)
         {
-            Timers.StartPeriodicTimer("beat", "beat", TimeSpan.FromMilliseconds(100));
+            var (self, interval) = (Self, TimeSpan.FromMilliseconds(100));
+            _beats = Context.System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
+                interval, interval, () => self.Tell(new Beat(Stopwatch.GetTimestamp()), ActorRefs.NoSender));
         }
     }
+
+    protected override void PostStop()
+    {
+        _beats?.Cancel();
+        base.PostStop();
+    }
+
+    /// <summary>A message of the singleton to itself. A pause may fall into its handler, so only an earlier time proves that the fence was open.</summary>
+    /// <param name="Sent">The machine's monotonic time.</param>
+    private sealed record Beat(long Sent);
 }

@@ -44,7 +44,7 @@ internal sealed class Application : IAsyncDisposable
 
     public ConcurrentQueue<string> Log { get; } = new();
 
-    /// <summary>The times at which the singleton handled a message in this process.</summary>
+    /// <summary>The times at which the messages were sent that the singleton has handled in this process.</summary>
     public ConcurrentQueue<long> Beats { get; } = new();
 
     public int Id => _process.Id;
