@@ -7,6 +7,7 @@ using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Config;
+using Kv.Gateway.Tests.Http2;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
@@ -383,45 +384,26 @@ public sealed class StartTests : IDisposable
         public Task SIGTERM_ends_it_within_two_seconds_though_a_watch_is_open() => _limit.CheckAsync("stops", TimeStopAsync);
     }
 
+    /// <summary>Reads frames itself, because .NET's client drops the trailers of an open request if it notices the closed connection first.</summary>
     private static async Task<TimeSpan> TimeStopAsync()
     {
         await using var server = await KvServer.StartAsync();
         await PutAsync(server.Endpoint, "kept", "v");
-        for (var attempt = 1; ; attempt++)
-        {
-            var (ends, took) = await EndsOfStreamsAsync(server);
-            await server.LaunchAsync();
-            Assert.Equal("v", await GetAsync(server.Endpoint, "kept"));
-            // .NET's client drops data received on a closed connection if its reader wakes up after the close. The test then retries.
-            if (attempt == 5 || !ends.Exists(static end => end.Status.Detail.Contains("NO_ERROR", StringComparison.Ordinal)))
-            {
-                Assert.All(
-                    ends, static end =>
-                        Assert.True(end is { StatusCode: StatusCode.Unavailable, Status.Detail: "etcdserver: server stopped" }, end.ToString()));
-                return took;
-            }
-        }
-    }
+        using var watch = await RawHttp2.ConnectAsync(server.Endpoint);
+        var create = new WatchRequest { CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFromUtf8("k") } };
+        await watch.OpenAsync("/etcdserverpb.Watch/Watch", create.ToByteArray());
+        using var keeper = await RawHttp2.ConnectAsync(server.Endpoint);
+        await keeper.OpenAsync("/etcdserverpb.Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = 1 }.ToByteArray());
 
-    /// <summary>Returns the errors with which a watch and a keep-alive end that are open when the server is stopped, and the time of the stop.</summary>
-    private static async Task<(List<RpcException> Ends, TimeSpan Took)> EndsOfStreamsAsync(KvServer server)
-    {
-        using var channel = GrpcChannel.ForAddress($"http://{server.Endpoint}");
-        using var watch = new Watch.WatchClient(channel).Watch();
-        await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFromUtf8("k") } });
-        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None));
-        using var keeper = new Lease.LeaseClient(channel).LeaseKeepAlive();
-        Task<bool>[] readers = [watch.ResponseStream.MoveNext(CancellationToken.None), keeper.ResponseStream.MoveNext(CancellationToken.None)];
         var started = TimeProvider.System.GetTimestamp();
         Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());
         var took = TimeProvider.System.GetElapsedTime(started);
-        List<RpcException> ends = [];
-        foreach (var reader in readers)
-        {
-            ends.Add(await Assert.ThrowsAsync<RpcException>(() => reader.WaitAsync(PatientTestKit.Patience)));
-        }
 
-        return (ends, took);
+        var stopped = $"{(int)StatusCode.Unavailable} etcdserver: server stopped";
+        Assert.Equal((stopped, stopped), (await watch.EndAsync(), await keeper.EndAsync()));
+        await server.LaunchAsync();
+        Assert.Equal("v", await GetAsync(server.Endpoint, "kept"));
+        return took;
     }
 
     /// <summary>On a full disk the node stops rather than continue without its log, and restarts with every acknowledged write.</summary>

@@ -106,6 +106,29 @@ internal sealed class RawHttp2 : IDisposable
         }
     }
 
+    /// <summary>Starts a streaming call with a short message, and reads until its first response. The request stays open.</summary>
+    public async Task OpenAsync(string path, byte[] message)
+    {
+        _last += 2;
+        byte[] block =
+        [
+            .. Field(":method", "POST"), .. Field(":scheme", "http"), .. Field(":path", path), .. Field(":authority", "localhost"),
+            .. Field("content-type", "application/grpc"), .. Field("te", "trailers"),
+        ];
+        await WriteAsync([.. Frame(Headers, EndHeaders, _last, block), .. Frame(Data, 0, _last, [0, 0, 0, 0, checked((byte)message.Length), .. message])]);
+        for (var frame = await ReadAsync(); frame.Type != Data; frame = await ReadAsync())
+        {
+            ReadFields(frame.Type == Headers ? frame.Payload : [], []);
+        }
+    }
+
+    /// <summary>Reads until the open call ends, also past the GOAWAY of a server that stops.</summary>
+    public async Task<string> EndAsync()
+    {
+        var answer = await AnswerAsync();
+        return answer == "goaway 0" ? await EndAsync() : answer;
+    }
+
     /// <summary>Whether the server has closed the connection, once all that it sent was read.</summary>
     public async Task<bool> IsClosedAsync()
     {
