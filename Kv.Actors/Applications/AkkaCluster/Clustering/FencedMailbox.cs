@@ -73,7 +73,8 @@ internal class FencedQueue(IMessageQueue queue, MembershipPolicyActorSetup setup
     /// <inheritdoc/>
     public bool TryDequeue(out Envelope envelope)
     {
-        if (Turns is not { IsOver: true } && setup.Fence.LetsPass(owner) && queue.TryDequeue(out envelope))
+        // The message must be there before the fence is checked. Otherwise a pause after the check would admit one that arrives during the pause.
+        if (Turns is not { IsOver: true } && HasMessages && queue.TryDequeue(out envelope))
         {
             Turns?.CountMessage();
             return true;

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Dispatch;
+using Akka.Dispatch.MessageQueues;
 using Kv.Actors.Clustering;
 using Kv.Actors.Model;
 using Kv.Actors.Settings;
@@ -102,6 +103,18 @@ public sealed class ClusterFenceTests
         await system.Terminate().WaitAsync(PatientTestKit.Patience);
     }
 
+    /// <summary>Regression: a thread that was paused right after it had checked the fence then took a message that had arrived during the pause.</summary>
+    [Fact]
+    public async Task A_check_of_the_fence_admits_no_message_that_arrives_after_it()
+    {
+        var judge = new MembershipPolicyActorSetup(new NodeTimeouts(_ttl, _ttl), _clock);
+        await using var lease = Lease();
+        judge.Fence.Open(lease);
+        var queue = new FencedQueue(new PausingQueue(() => _clock.Advance(_ttl)), judge, ActorRefs.Nobody);
+
+        Assert.False(queue.TryDequeue(out _));
+    }
+
     [Fact]
     public async Task A_renewal_that_is_answered_late_does_not_open_the_fence()
     {
@@ -172,6 +185,25 @@ public sealed class ClusterFenceTests
     }
 
     private sealed class Bounded(ConcurrentQueue<string> handled) : Handler(handled), IRequiresMessageQueue<IBoundedMessageQueueSemantics>;
+
+    /// <summary>An empty queue whose reader is paused when it takes a message. One arrives meanwhile.</summary>
+    private sealed class PausingQueue(Action pause) : IMessageQueue
+    {
+        public bool HasMessages => false;
+
+        public int Count => 0;
+
+        public void Enqueue(IActorRef receiver, Envelope envelope) => throw new NotSupportedException();
+
+        public bool TryDequeue(out Envelope envelope)
+        {
+            pause();
+            envelope = new Envelope("sent after the lease has ended", ActorRefs.NoSender);
+            return true;
+        }
+
+        public void CleanUp(IActorRef owner, IMessageQueue deadletters) => throw new NotSupportedException();
+    }
 
     /// <summary>Delivers failures first, then higher digits before lower ones.</summary>
     private sealed class ReversingMailbox(Akka.Actor.Settings settings, Config config) : UnboundedStablePriorityMailbox(settings, config)
