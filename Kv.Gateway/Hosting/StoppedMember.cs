@@ -100,6 +100,10 @@ internal static class StoppedMember
         {
             FileLinks.Copy(path, Path.Combine(target, "wal", name));
         }
+
+        // A plain copy would not count after a crash.
+        var synced = SyncedEnd.Read(PhysicalDisk.Instance, SyncedEnd.PathIn(walDir) + copy.Suffix);
+        synced?.WriteClosed(PhysicalDisk.Instance, Path.Combine(target, "wal"));
     }
 
     /// <summary>Lists the files of one set in a folder, each with its name without the suffix.</summary>

@@ -70,6 +70,9 @@ internal static class DataLayout
     /// <summary>In the log's directory: locked while the log is open.</summary>
     public const string LogLock = "kvactors-lock.wal";
 
+    /// <summary>In the log's directory: a position up to which the log was synced.</summary>
+    public const string SyncedEnd = "kvactors-synced";
+
     /// <summary>Returns the path of a file in a data directory's folder <c>member</c>.</summary>
     public static string PathOf(string dataDir, string name) => $"{dataDir}/member/{name}";
 

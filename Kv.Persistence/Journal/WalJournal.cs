@@ -309,6 +309,9 @@ public class WalJournal : PromptJournal
             host?.HousekeepingFailed(error);
         }
 
+        public void RecordingEndFailed(Exception error) =>
+            _log.Warning("the end of the log cannot be recorded, so the next start may not notice damage to the latest writes: {0}", error.Message);
+
         public void Failed(Exception error)
         {
             // A stack trace is useless for a full disk.

@@ -11,6 +11,7 @@ namespace Kv.Persistence.Wal;
 /// <item>a header that is present but bad has nothing after it (sectors are written atomically, and a header lies within one);</item>
 /// <item>a good header with a bad payload shows a hole: its end mark, or a whole sector of it, is still zero.</item>
 /// </list>
+/// Wiped writes at the very end meet them too. <see cref="WalLoader"/> finds those by the <see cref="SyncedEnd"/>.
 /// </remarks>
 internal static class TornWriteDetector
 {

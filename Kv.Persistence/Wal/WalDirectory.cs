@@ -10,6 +10,7 @@ namespace Kv.Persistence.Wal;
 ///  0000000000000003.kvwal.tmp     being filled; worthless after a restart
 ///  0000000000000001.kvwal.set-aside   left when --force-new-cluster continued without it; the next time .set-aside-2
 ///  kvactors-lock.wal              empty; locked as long as the log is open
+///  kvactors-synced                a position up to which the log was synced: <see cref="SyncedEnd"/>
 /// </code></remarks>
 public static class WalDirectory
 {

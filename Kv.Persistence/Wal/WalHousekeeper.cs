@@ -2,11 +2,18 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Persistence.Wal;
 
-/// <summary>The log's background thread: creates the next segment and removes old ones, so that the writer never waits for either.</summary>
+/// <summary>The log's background thread: creates the next segment, removes old ones and records the synced end, so that the writer need not.</summary>
 /// <remarks>A failure here is only reported. The log continues until it needs the space, and then fails with the disk's own error.</remarks>
 internal sealed class WalHousekeeper : IDisposable
 {
+    /// <summary>The longest time for which the record of the synced end is behind. Without threads, it is updated whenever the segments change.</summary>
+    private static readonly TimeSpan _recordInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>The time for which a stop waits for that record. The disk may hang, and an older record is still true.</summary>
+    private static readonly TimeSpan _recordWait = TimeSpan.FromSeconds(2);
+
     private readonly WalLog _log;
+    private readonly SyncedEndRecorder _end;
     private readonly bool _prepare;
     private readonly IWalObserver? _observer;
     private readonly object _gate = new();
@@ -15,10 +22,12 @@ internal sealed class WalHousekeeper : IDisposable
     private long _removeBelow;
     private bool _woken;
     private bool _stopping;
+    private bool _changesSegments;
 
-    public WalHousekeeper(WalLog log, bool prepare, IWalObserver? observer, BackgroundExecutor executor)
+    public WalHousekeeper(WalLog log, SyncedEndRecorder end, bool prepare, IWalObserver? observer, BackgroundExecutor executor)
     {
         _log = log;
+        _end = end;
         _prepare = prepare;
         _observer = observer;
         _executor = executor;
@@ -47,39 +56,64 @@ internal sealed class WalHousekeeper : IDisposable
         }
     }
 
+    /// <summary>Records the log's end, and stops the thread. Call it after the last write.</summary>
     public void Dispose()
     {
         lock (_gate)
         {
             _stopping = true;
             Monitor.Pulse(_gate);
+            while (_changesSegments)
+            {
+                Monitor.Wait(_gate);
+            }
         }
 
-        _thread?.Join();
+        if (_thread is null)
+        {
+            _end.Close();
+        }
+        else
+        {
+            _thread.Join(_recordWait);
+        }
     }
 
     private void Run()
     {
-        while (true)
+        while (WaitForWork(out var removeBelow))
         {
-            long removeBelow;
-            lock (_gate)
+            if (removeBelow is { } sequence)
             {
-                while (!_woken && !_stopping)
+                Keep(sequence);
+                lock (_gate)
                 {
-                    Monitor.Wait(_gate);
+                    _changesSegments = false;
+                    Monitor.Pulse(_gate);
                 }
-
-                if (_stopping)
-                {
-                    return;
-                }
-
-                _woken = false;
-                removeBelow = _removeBelow;
             }
 
-            Keep(removeBelow);
+            _end.Update();
+        }
+
+        _end.Close();
+    }
+
+    /// <param name="removeBelow">Null if the segments need no work.</param>
+    /// <returns>False when the log is closed.</returns>
+    private bool WaitForWork(out long? removeBelow)
+    {
+        lock (_gate)
+        {
+            if (!_woken && !_stopping)
+            {
+                Monitor.Wait(_gate, _recordInterval);
+            }
+
+            _changesSegments = _woken && !_stopping;
+            _woken = false;
+            removeBelow = _changesSegments ? _removeBelow : null;
+            return !_stopping;
         }
     }
 
@@ -96,6 +130,7 @@ internal sealed class WalHousekeeper : IDisposable
         }
 
         Keep(_removeBelow);
+        _end.Update();
     }
 
     private void Keep(long removeBelow)

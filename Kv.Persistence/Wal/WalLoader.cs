@@ -96,10 +96,21 @@ internal sealed class WalLoader
             }
 
             var torn = TornWriteDetector.Inspect(segment, end, header);
+            RefuseShortLog(segment);
             var recovery = torn == 0
                 ? new WalRecovery(segments.Count, records, bytes, null, 0, 0, null)
                 : new WalRecovery(segments.Count, records, bytes, segment.Path, _next.Offset, torn, segment.Problem ?? "the write is incomplete");
             return (recovery, segment.Header.Size);
+        }
+    }
+
+    /// <summary>A log whose last writes are wiped looks like one that a crash has interrupted. Only the record of its end tells them apart.</summary>
+    private void RefuseShortLog(WalSegment last)
+    {
+        if (SyncedEnd.Read(_disk, SyncedEnd.PathIn(_directory)) is { } synced && synced.IsAfter(_logId, _next))
+        {
+            throw new DamagedFileException(
+                last.Path, _next.Offset, $"the log ends here, but it was synced up to offset {synced.Offset} of segment {synced.Sequence}");
         }
     }
 

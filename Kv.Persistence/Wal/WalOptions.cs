@@ -95,6 +95,12 @@ public interface IWalObserver
     /// <summary>Called when preparing the next segment or removing an old one failed. The log continues until it needs the space.</summary>
     void HousekeepingFailed(Exception error);
 
+    /// <summary>Called when recording the log's synced end begins to fail. The log continues.</summary>
+    void RecordingEndFailed(Exception error)
+    {
+        // Only the journal reports it.
+    }
+
     /// <summary>Called once when a write or sync failed. The log accepts no more writes, and the process must stop.</summary>
     void Failed(Exception error);
 }

@@ -16,6 +16,7 @@ internal sealed class WalScanner(IDisk disk, string directory, Guid? logId)
     {
         var isSealed = false;
         WalPosition? end = null;
+        var scanned = logId;
         foreach (var sequence in WalDirectory.SegmentsWithGaps(disk, directory))
         {
             using var segment = WalSegment.OpenUnverified(disk, directory, sequence, end?.PreviousCrc ?? 0, out var stored);
@@ -28,15 +29,18 @@ internal sealed class WalScanner(IDisk disk, string directory, Guid? logId)
 
             isSealed = !isForeign && ScanSegment(segment, visit, skipped);
             end = segment.Next;
+            scanned ??= stored?.LogId;
             if (stored?.Size > segment.Header.Size)
             {
                 skipped();
             }
         }
 
-        if (isSealed)
+        var synced = SyncedEnd.Read(disk, SyncedEnd.PathIn(directory));
+        var isShort = synced is { } known && known.IsAfter(scanned ?? known.LogId, end ?? default);
+        if (isSealed || isShort)
         {
-            skipped();                                         // the newest segment is missing
+            skipped();                                         // the newest segment, or the end of it, is missing
         }
     }
 

@@ -42,12 +42,14 @@ public sealed class WalWriter : IDisposable
     private bool _disposed;
     private Exception? _failure;
 
-    private WalWriter(WalLog log, WalOptions options, IWalObserver? observer)
+    private WalWriter(IDisk disk, WalLog log, WalOptions options, IWalObserver? observer)
     {
         _log = log;
         _options = options;
         _observer = observer;
-        _housekeeper = new WalHousekeeper(log, options.PrepareAhead, observer, options.Executor);
+        var end = new SyncedEndRecorder(disk, log, observer);
+        end.Update();                                // a new log reserves the file's block while there is room
+        _housekeeper = new WalHousekeeper(log, end, options.PrepareAhead, observer, options.Executor);
         if (options.Executor.HasThreads)
         {
             _writer = new Thread(Run) { IsBackground = true, Name = "kv-wal" };
@@ -82,7 +84,7 @@ public sealed class WalWriter : IDisposable
     /// <param name="observer">Is notified of commits, rolls and failures.</param>
     /// <exception cref="StorageException">Locked, foreign, damaged or full: the message names file and offset.</exception>
     public static WalWriter Open(IDisk disk, string directory, WalOptions options, WalVisitor? visit = null, IWalObserver? observer = null) =>
-        new(WalLog.Open(disk, directory, options, visit, observer), options, observer);
+        new(disk, WalLog.Open(disk, directory, options, visit, observer), options, observer);
 
     /// <summary>Appends one record. Records are durable in the order of the calls.</summary>
     /// <param name="type">1..127.</param>
@@ -136,7 +138,7 @@ public sealed class WalWriter : IDisposable
     /// <exception cref="FileNotFoundException">The oldest segment was just removed.</exception>
     public WalReader ReadAll() => _log.ReadAll();
 
-    /// <summary>Writes the queue, stops the threads and releases the lock.</summary>
+    /// <summary>Writes the queue, records the log's end, stops the threads and releases the lock.</summary>
     /// <exception cref="InvalidOperationException">Called from a completion on the writer's own thread, which cannot wait for itself.</exception>
     public void Dispose()
     {

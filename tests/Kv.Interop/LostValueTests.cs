@@ -135,6 +135,29 @@ public sealed class LostValueTests : IDisposable
         Assert.Equal("k\nnew\nother\nintact\n", await CtlAsync(restored, "get", "", "--prefix"));
     }
 
+    /// <summary>Regression: the member blamed a crash, and served the keys that were left.</summary>
+    [InteropFact("etcdctl")]
+    public async Task A_member_whose_last_writes_are_wiped_is_refused_and_a_salvage_keeps_the_others()
+    {
+        await using var member = await KvServer.StartAsync();
+        await CtlAsync(member, "put", "kept", "intact");
+        await CtlAsync(member, "put", "lost", "wiped");
+        await CtlAsync(member, "put", "later", "also lost");
+        await member.TerminateAsync();
+        var log = Assert.Single(Directory.GetFiles(Path.Combine(member.DataDir, "member", "wal"), "*.kvwal"));
+        var bytes = await File.ReadAllBytesAsync(log, TestContext.Current.CancellationToken);
+        bytes.AsSpan(bytes.AsSpan().IndexOf("wiped"u8)).Clear();
+        await File.WriteAllBytesAsync(log, bytes, TestContext.Current.CancellationToken);
+
+        var refused = await Assert.ThrowsAsync<InvalidOperationException>(member.LaunchAsync);
+        Assert.Contains("the log ends here, but it was synced up to", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("--save-snapshot", refused.Message, StringComparison.Ordinal);
+
+        var salvage = await SaveAsync(member);
+        Assert.EndsWith("revision 2, 1 keys\n", salvage.Succeeded(), StringComparison.Ordinal);
+        Assert.Contains("later writes are missing", salvage.Error, StringComparison.Ordinal);
+    }
+
     /// <summary>Regression: the error advised a salvage of the command's own temporary copy.</summary>
     [InteropFact("etcdctl")]
     public async Task A_salvage_without_a_readable_event_or_a_checkpoint_advises_a_backup()

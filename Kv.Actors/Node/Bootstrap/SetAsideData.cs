@@ -146,7 +146,7 @@ internal static class SetAsideData
     /// <summary>Sets only the log aside, for a member that continues from its checkpoint.</summary>
     public static void SetLogAside(IDisk disk, DataDirectory directory)
     {
-        var log = Current(disk, directory).FindAll(static path => path.Contains(".kvwal", StringComparison.Ordinal));
+        var log = Current(disk, directory).FindAll(IsOfLog);
         Rename(disk, directory, log, BeginSet(disk, directory, log));
     }
 
@@ -253,6 +253,8 @@ internal static class SetAsideData
             && int.TryParse(end.AsSpan(Suffix.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var set) && set > 1 => set,
         _ => 0,
     };
+
+    private static bool IsOfLog(string path) => path.Contains(".kvwal", StringComparison.Ordinal) || Path.GetFileName(path) == DataLayout.SyncedEnd;
 
     private static bool IsIdentity(string path) => Path.GetFileNameWithoutExtension(path) == DataLayout.Identity;
 

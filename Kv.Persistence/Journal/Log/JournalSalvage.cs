@@ -59,6 +59,11 @@ internal sealed class JournalSalvage(IDisk disk, string directory, WalOptions op
             disk.Rename(WalDirectory.SegmentPath(directory, sequence), WalDirectory.SegmentPath(damaged, sequence));
         }
 
+        if (disk.FileExists(SyncedEnd.PathIn(directory)))
+        {
+            disk.Delete(SyncedEnd.PathIn(directory));          // the new log has the same identity, and other positions
+        }
+
         var ofNewLog = options with { NewLogId = logId ?? options.NewLogId };
         using var log = WalLog.Open(new UnsyncedDisk(disk), directory, ofNewLog, visit: null, observer: null);
         var deletion = new ArrayBufferWriter<byte>();

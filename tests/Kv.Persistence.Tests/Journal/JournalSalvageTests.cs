@@ -91,6 +91,22 @@ public sealed class JournalSalvageTests
         Assert.Equal(new JournalSalvage.Events(0, _positions.IndexOf(cut), IsComplete: false), Salvage.Find(checkpoint: 0));
     }
 
+    /// <summary>The zeros begin between two records, so only the record of the synced end shows them.</summary>
+    [Fact]
+    public void A_log_with_a_wiped_end_is_read_up_to_it_and_is_incomplete()
+    {
+        var cut = _positions[^1];
+        Zero(cut.Sequence, cut.Offset, (int)(_options.SegmentBytes - cut.Offset));
+        foreach (var later in WalDirectory.Segments(_disk, WalFixture.Directory).Where(sequence => sequence > cut.Sequence))
+        {
+            _disk.Delete(WalDirectory.SegmentPath(WalFixture.Directory, later));
+        }
+
+        var found = Salvage.Find(checkpoint: 0);
+        Assert.Equal(new JournalSalvage.Events(0, Count - 1, IsComplete: false), found);
+        AssertKeeps(found!.Value);
+    }
+
     [Fact]
     public void Segments_of_another_log_are_not_read()
     {

@@ -151,7 +151,7 @@ public sealed class WalJournalSpec
         await using var plugin = new Plugin(disk, hocon: "kv.persistence.journal.prepare-ahead = off");   // else the next operation may be the next segment's
         plugin.System.EventStream.Subscribe(plugin.Probe, typeof(Kv.Persistence.Plugins.StorageFailed));
         await Write(plugin, 1, 1);
-        disk.FailAt = disk.Operations + 1;
+        (disk.FailSyncsOnly, disk.FailAt) = (true, disk.Syncs + 1);
         for (var number = 2; number <= 3; number++)
         {
             plugin.Journal.Tell(

@@ -1,5 +1,4 @@
 using Kv.Persistence.Io;
-using Kv.Persistence.Threading;
 using Kv.Persistence.Wal;
 using Kv.Testing;
 
@@ -57,24 +56,6 @@ public sealed class WalWriterTests
         public void HousekeepingFailed(Exception error) => Housekeeping.TrySetResult(error);
 
         public void Failed(Exception error) => Failure.TrySetResult(error);
-    }
-
-    /// <summary>Runs the log's steps when the test says so.</summary>
-    private sealed class Steps : BackgroundExecutor
-    {
-        private readonly Queue<Action> _steps = new();
-
-        public override bool HasThreads => false;
-
-        public override void Step(string name, Action step) => _steps.Enqueue(step);
-
-        public void RunAll()
-        {
-            while (_steps.TryDequeue(out var step))
-            {
-                step();
-            }
-        }
     }
 
     [Theory]
@@ -326,7 +307,7 @@ public sealed class WalWriterTests
             last = writer.Next.Sequence;
         }
 
-        Assert.Equal([Path.GetFileName(WalDirectory.SegmentPath("", last))], disk.List(WalFixture.Directory));
+        Assert.Equal([Path.GetFileName(WalDirectory.SegmentPath("", last)), DataLayout.SyncedEnd], disk.List(WalFixture.Directory));
         Assert.NotEmpty(WalFixture.Replay(disk));
     }
 

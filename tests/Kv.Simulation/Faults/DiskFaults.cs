@@ -1,5 +1,6 @@
 using Kv.Actors.Model;
 using Kv.Persistence.Checkpoint;
+using Kv.Persistence.Wal;
 using Kv.Simulation.Machines;
 using Kv.Testing;
 
@@ -8,7 +9,7 @@ namespace Kv.Simulation.Faults;
 /// <summary>Injects failures of disks.</summary>
 internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int> count)
 {
-    private readonly List<(SimMachine Machine, SimDisk Disk, string Path, int Offset, byte Was, byte[] Around)> _rotten = [];
+    private readonly List<(SimMachine Machine, SimDisk Disk, string Path, int Offset, byte[] Was, byte[] Around)> _rotten = [];
 
     /// <summary>Cuts the power during one of the next operations, which may be left half done.</summary>
     public void CutPowerWithin(SimMachine machine)
@@ -59,7 +60,8 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
     }
 
     /// <summary>
-    /// Flips one bit of one file, or makes it unreadable, while its machine is down; only on one machine at a time, so that a majority has good copies.
+    /// Flips one bit of one file, makes it unreadable, or wipes the end of the log, while its machine is down; only on one machine at a time, so that a
+    /// majority has good copies.
     /// </summary>
     public void Rot(SimMachine machine)
     {
@@ -79,8 +81,10 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
             files.Add(segmentPath);
         }
 
-        // Avoid the end of the log: damage there is treated as a torn write and truncated.
-        if (files.Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal)).Max(StringComparer.Ordinal) is { } newest)
+        // After the recorded end of the log, damage looks like a torn write.
+        var newest = files.Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal)).Max(StringComparer.Ordinal);
+        var syncedBytes = SyncedBytesOf(machine, newest);
+        if (newest is not null && syncedBytes <= SegmentHeader.Bytes)
         {
             files.Remove(newest);
         }
@@ -97,12 +101,18 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
             return;
         }
 
+        if (path == newest)
+        {
+            WipeEnd(machine, path, random.NextInt(SegmentHeader.Bytes, syncedBytes));
+            return;
+        }
+
         // A start does not read all values of a segment. FileDamage damages those.
         var first = path == segmentPath ? (int)segment!.IndexOffset : 0;
         var (offset, bit, isUnreadable) = (random.NextInt(first, bytes.Length), (byte)(1 << random.NextInt(8)), random.NextBool(0.3));
         count(isUnreadable ? "unreadable sector" : "bit rot", machine.Number);
         world.Trace?.Write($"n{machine.Number} {path} at {offset}");
-        var was = bytes[offset];
+        byte[] was = [bytes[offset]];
         if (isUnreadable)
         {
             disk.MakeUnreadable(path, offset);
@@ -152,11 +162,31 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
                 continue;     // written over since
             }
 
-            bytes[offset] = was;
+            was.CopyTo(bytes, offset);
             disk.Overwrite(path, bytes);
         }
 
         _rotten.Clear();
+    }
+
+    /// <summary>Returns how much of the log's newest segment is recorded as synced.</summary>
+    private static int SyncedBytesOf(SimMachine machine, string? newest)
+    {
+        var directory = $"/{machine.Name}/member/wal";
+        var synced = SyncedEnd.Read(machine.Disk, SyncedEnd.PathIn(directory));
+        return synced is { } end && WalDirectory.SegmentPath(directory, end.Sequence) == newest ? (int)end.Offset : 0;
+    }
+
+    private void WipeEnd(SimMachine machine, string path, int offset)
+    {
+        count("end of the log wiped", machine.Number);
+        world.Trace?.Write($"n{machine.Number} {path} from {offset}");
+        var bytes = machine.Disk.ReadAll(path);
+        var was = bytes[offset..];
+        bytes.AsSpan(offset).Clear();
+        machine.Disk.Overwrite(path, bytes);
+        machine.IsRotten = true;
+        _rotten.Add((machine, machine.Disk, path, offset, was, Around(bytes, offset)));
     }
 
     private static byte[] Around(byte[] bytes, int offset) => bytes[Math.Max(0, offset - 64)..Math.Min(bytes.Length, offset + 64)];

@@ -3,6 +3,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Tests.Node;
 using Kv.Persistence.Io;
+using Kv.Persistence.Wal;
 using Kv.Testing;
 using Xunit;
 
@@ -25,6 +26,7 @@ public sealed class StorageVerifierTests
         { "oldest segment gone", "the file is missing", 40 },
         { "segment in the middle gone", "the file is missing", 40 },
         { "newest segment gone", "the file is missing", 40 },
+        { "end of the log wiped", "the log ends here, but it was synced up to", 40 },
         { "log of another member", "it belongs to another log", 40 },
         { "log older than the checkpoint", "the log is an old copy", 40 },
         { "identity gone", "has no member identity for", Keys },
@@ -65,6 +67,7 @@ public sealed class StorageVerifierTests
     [InlineData("nothing")]
     [InlineData("newest checkpoint gone")]
     [InlineData("run record gone")]
+    [InlineData("record of the log's end gone")]
     [InlineData("directories moved")]
     public async Task A_member_whose_data_is_complete_without_the_lost_part_starts_with_everything(string accident)
     {
@@ -163,6 +166,7 @@ public sealed class StorageVerifierTests
             "identity gone" or "identity and log gone" => ["/data/member/kvactors-member"],
             "format gone" => ["/data/member/kvactors-format"],
             "run record gone" => ["/data/member/kvactors-run"],
+            "record of the log's end gone" => ["/log/kvactors-synced"],
             "checkpoints gone" => checkpoints,
             "newest checkpoint gone" => [checkpoints[^1]],
             _ => [],
@@ -182,6 +186,11 @@ public sealed class StorageVerifierTests
                 break;
             case "log older than the checkpoint":
                 disk.PutBack(early!, "/log", asFiles: false);
+                break;
+            case "end of the log wiped":
+                var newest = disk.ReadAll(segments[^1]);
+                newest.AsSpan(SegmentHeader.Bytes).Clear();
+                disk.Overwrite(segments[^1], newest);
                 break;
             case "log of another member":
                 var other = new SimDisk(2);
