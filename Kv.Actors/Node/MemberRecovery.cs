@@ -190,13 +190,25 @@ public sealed class MemberRecovery
     {
         var plan = await RestorePlan.CreateAsync(host with { Disk = _disk, Clock = _clock }, _settings, _current, reporter).ConfigureAwait(false);
         _download = plan.Continuous;
+        string? unread = null;
+        try
+        {
+            var found = await BackupLocations.ReadContinuousAsync(host with { Disk = _disk }, _settings).ConfigureAwait(false);
+            plan = plan.Beside(found.Timelines, _settings);
+        }
+        catch (IOException failure)
+        {
+            unread = $"--backup-to may have a newer backup: {failure.Message}.";     // an operator must be able to restore without the bucket
+        }
+
         if (_download is not null && plan.WhyNotHere is null)
         {
             downloading?.Invoke($"{plan.Backup.Path} at {_download.Position}");
             await _download.RebuildAsync(_disk, ScratchDirectory.ForRestore(_settings.DataDir), _settings.KeyCapacity, host.Stopping).ConfigureAwait(false);
         }
 
-        return ReadBackup(plan);
+        var summary = ReadBackup(plan);
+        return unread is null ? summary : summary with { Warnings = [.. summary.Warnings, unread] };
     }
 
     /// <summary>Deletes the files that <see cref="ReadBackupAsync"/> has downloaded.</summary>

@@ -1,4 +1,3 @@
-using Kv.Actors.Backups;
 using Kv.Actors.Membership;
 using Kv.Persistence.Io;
 
@@ -28,7 +27,7 @@ internal sealed record DiskFacts
     /// <summary>The backup that <c>--restore-from</c> names.</summary>
     public NamedBackup? Backup { get; init; }
 
-    /// <summary>This cluster's backups in <c>--backup-dir</c>.</summary>
+    /// <summary>The backups in <c>--backup-dir</c> and <c>--backup-to</c>. It stays null if a running cluster has answered first.</summary>
     public FoundBackups? EarlierBackups { get; init; }
 
     /// <summary>The contents of the marker files; null for a file that does not exist.</summary>
@@ -53,8 +52,4 @@ internal sealed record DiskFacts
     /// <param name="Plan">The backup and the cluster that it creates; null if no backup can be used.</param>
     /// <param name="WhyNot">Why this member cannot restore it; null if it can.</param>
     public sealed record NamedBackup(RestorePlan? Plan, string? WhyNot);
-
-    /// <summary>The result of the search for earlier backups.</summary>
-    /// <param name="Newest">Null if there are none.</param>
-    public sealed record FoundBackups(BackupFile? Newest);
 }

@@ -1,5 +1,4 @@
 using Akka.Event;
-using Kv.Actors.Backups;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Peers;
@@ -15,32 +14,47 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
     /// <summary>Asks the other members. It remembers the members that backups and answers have named.</summary>
     public PeerQuestions Peers => peers;
 
-    /// <summary>Waits while the backup directory is missing: only its backups distinguish a first start from the loss of all data.</summary>
-    /// <returns>The answer of a running cluster, which needs no backup; no answer once the directory exists.</returns>
-    public async Task<PeerAnswers.Reply> WaitForBackupDirectoryAsync()
+    /// <summary>Reads the backup locations, and waits for as long as one cannot be read.</summary>
+    /// <returns>Either their content, or the answer of a running cluster, which needs no backup.</returns>
+    public async Task<(FoundBackups? Found, PeerMessage.MemberListResponse? Running)> FindEarlierBackupsAsync()
     {
-        var directory = settings.Backup.Directory;
-        for (var round = 0; directory.Length > 0 && !host.Disk.DirectoryExists(directory); round++)
+        using var abandon = CancellationTokenSource.CreateLinkedTokenSource(host.Stopping);
+        Task<FoundBackups>? reading = null;
+        var reported = "";
+        for (var round = 0; ; round++)
         {
-            if (round % 10 == 0)
+            reading ??= BackupLocations.ReadAsync(host with { Stopping = abandon.Token }, settings);
+            var reason = $"{settings.ContinuousBackup.To} has not answered yet";
+            try
             {
-                log.Warning("this member has no data, and waits for the backup directory before it starts a new cluster: mount or create {0}", directory);
+                return (await reading.WaitAsync(peers.ListenTime, host.Clock).ConfigureAwait(false), null);
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or TimeoutException)
+            {
+                (reading, reason) = failure is TimeoutException ? (reading, reason) : (null, failure.Message);
             }
 
-            var answer = await peers.AskAsync(peers.Question, IsOfRunningCluster, peers.ListenTime).ConfigureAwait(false);
-            if (answer is not null)
+            if (reason != reported || round % 10 == 0)
             {
-                return new PeerAnswers.Reply(answer);
+                reported = reason;
+                log.Warning("this member has no data, and does not start a new cluster before it has read its backups: {0}", reason);
+            }
+
+            if (await AskRunningClusterAsync().ConfigureAwait(false) is { } running)
+            {
+#pragma warning disable CA1849 // CancelAsync uses the thread pool, which a simulation cannot repeat
+                abandon.Cancel();
+#pragma warning restore CA1849
+                await (reading ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                return (null, running);
             }
 
             host.Stopping.ThrowIfCancellationRequested();
         }
-
-        return new PeerAnswers.Reply(null);
     }
 
     /// <summary>Finds the backup to restore. Later questions also go to its members.</summary>
-    public async Task<DiskFacts.NamedBackup> ReadBackupAsync()
+    public async Task<DiskFacts.NamedBackup> ReadBackupAsync(FoundBackups earlier)
     {
         RestorePlan plan;
         try
@@ -53,15 +67,20 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
         }
 
         peers.Add(plan.Members);
-        return new DiskFacts.NamedBackup(plan, plan.WhyNotHere);
+        return new DiskFacts.NamedBackup(plan.Beside(earlier.Timelines, settings), plan.WhyNotHere);
     }
 
     /// <summary>Waits until another member answers or this one may bootstrap. The wait is longer if there are signs that the cluster has run before.</summary>
-    public async Task<PeerAnswers.BootstrapReply> WaitForOtherMembersAsync(MemberIdentity initial, bool hasServed)
+    public async Task<PeerAnswers.BootstrapReply> WaitForOtherMembersAsync(MemberIdentity initial, bool hasServed, FoundBackups earlier)
     {
-        var hasBackups = settings.RestoreFrom.Length == 0 && FindEarlierBackups(initial).Newest is not null;
+        var hasBackups = settings.RestoreFrom.Length == 0 && earlier.Newest is not null;
         var wait = new BootstrapWait(settings, peers, new ClusterSize(settings.Size, host, log), log);
         var (answer, identity) = await wait.RunAsync(initial, hasServed, hasBackups).ConfigureAwait(false);
+        if (hasBackups && answer is not null && !MemberLists.IsRunning(answer) && !MemberLists.IsRestored(answer))
+        {
+            answer = await AskRunningClusterAsync().ConfigureAwait(false) ?? answer;        // the sender may lag behind the members that wrote the backup
+        }
+
         return new PeerAnswers.BootstrapReply(answer, identity);
     }
 
@@ -78,11 +97,8 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
         return new PeerAnswers.JoinReply(answer, [.. peers.Others.SelectMany(static other => other.PeerUrls)]);
     }
 
-    /// <summary>Looks for backups of the cluster that this member would bootstrap.</summary>
-    public DiskFacts.FoundBackups FindEarlierBackups(MemberIdentity initial) =>
-        new(BackupGuard.Find(host.Disk, settings.Backup, BackupOwner.Of(settings, initial.Cluster)));
-
-    private static bool IsOfRunningCluster(PeerMessage message) => message is PeerMessage.MemberListResponse list && MemberLists.IsRunning(list);
+    private Task<PeerMessage.MemberListResponse?> AskRunningClusterAsync() => peers.AskAsync(
+        peers.Question, static message => message is PeerMessage.MemberListResponse list && MemberLists.IsRunning(list), peers.ListenTime);
 
     /// <summary>Searches for the backup. It waits out an outage of the store only as long as no running cluster answers, which needs no backup.</summary>
     private async Task<RestorePlan> FindBackupAsync()
@@ -94,7 +110,7 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
         await Task.WhenAny(search, outage.Task).ConfigureAwait(false);
         while (!search.IsCompleted && !abandon.IsCancellationRequested)
         {
-            var running = await peers.AskAsync(peers.Question, IsOfRunningCluster, peers.ListenTime).ConfigureAwait(false);
+            var running = await AskRunningClusterAsync().ConfigureAwait(false);
             if (running is not null)
             {
 #pragma warning disable CA1849 // CancelAsync uses the thread pool, which a simulation cannot repeat

@@ -1,4 +1,3 @@
-using Kv.Actors.Backups;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
@@ -41,7 +40,7 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
         var initial = isListed && !settings.JoinsExistingCluster ? NewIdentity.FromFlags(settings) : null;
         if ((initial is not null || Restores) && peers.WhileWaitingForBackups is null)
         {
-            return new StartPlan.Gather(StartStep.WaitForBackupDirectory);
+            return new StartPlan.Gather(StartStep.FindEarlierBackups);
         }
 
         var running = peers.WhileWaitingForBackups?.List;
@@ -83,9 +82,6 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
             : new StartPlan.Gather(StartStep.AskToJoin);
     }
 
-    private static bool IsRestored(PeerMessage.MemberListResponse answer) =>
-        answer.SenderLineage.Origin is not (LineageOrigin.Update or LineageOrigin.Bootstrap);
-
     /// <summary>Returns etcd's error for an <c>--initial-cluster</c> that does not match this member; null if it does, or need not.</summary>
     private string? CheckFlags(bool isListed)
     {
@@ -111,12 +107,9 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
         var doubt = initial.InitialMembers.Length == 1 ? null : doubtWithOthers;
         if (!Restores)
         {
-            return disk.EarlierBackups switch
-            {
-                null => new StartPlan.Gather(StartStep.FindEarlierBackups, initial),
-                { Newest: { } newest } => new StartPlan.Refuse(BackupGuard.Explain(settings.Backup, newest)),
-                _ => new StartPlan.Bootstrap(initial, doubt),
-            };
+            return disk.EarlierBackups!.Newest is { } newest
+                ? new StartPlan.Refuse(StartMessages.BesideBackup(newest))
+                : new StartPlan.Bootstrap(initial, doubt);
         }
 
         return disk.Backup?.Plan switch
@@ -139,12 +132,12 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
                 return RejoinAsNewMember();
             }
 
-            return isRunning || IsRestored(answer) ? RefuseNonMember() : null;
+            return isRunning || MemberLists.IsRestored(answer) ? RefuseNonMember() : null;
         }
 
         var isInitial = self.Id == initial.Member;
         var hasServed = InitialCluster.IsBootstrapped(self);
-        if (IsRestored(answer) && !hasServed && !self.IsLearner)
+        if (MemberLists.IsRestored(answer) && !hasServed && !self.IsLearner)
         {
             var restoresToo = disk.Backup?.Plan is not null && isInitial && answer.SenderLineage.IsPending;
             return restoresToo ? null : JoinRestored(self, answer);
@@ -211,7 +204,7 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
             return RejoinAsNewMember();
         }
 
-        if (self is null && (Restores || IsRestored(answer)))
+        if (self is null && (Restores || MemberLists.IsRestored(answer)))
         {
             return RefuseNonMember();
         }
@@ -229,7 +222,7 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
                 return new StartPlan.Refuse(StartMessages.InvalidPeerUrls(answer, StartMessages.HasServed(self.Id, settings)));
             }
 
-            if (settings.ManagesMembers || IsRestored(answer))
+            if (settings.ManagesMembers || MemberLists.IsRestored(answer))
             {
                 return new StartPlan.Join(NewIdentity.FromAnswer(self, answer));       // its flags date from when it was first added, and may be outdated
             }

@@ -10,6 +10,10 @@ internal static class MemberLists
     /// <summary>Whether any member of the cluster has served clients.</summary>
     public static bool IsRunning(PeerMessage.MemberListResponse answer) => answer.Members.Any(InitialCluster.IsBootstrapped);
 
+    /// <summary>Whether the cluster began with earlier data, and not with a bootstrap.</summary>
+    public static bool IsRestored(PeerMessage.MemberListResponse answer) =>
+        answer.SenderLineage.Origin is not (LineageOrigin.Update or LineageOrigin.Bootstrap);
+
     /// <summary>Finds the member that has this member's peer URLs.</summary>
     public static ClusterMember? FindSelf(PeerMessage.MemberListResponse answer, KvSettings settings) =>
         answer.Members.FirstOrDefault(member => member.IsAt(settings.AdvertisePeerUrls));

@@ -96,22 +96,21 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
                 BeginWithoutData();
                 _facts = _facts with { IsRejoining = ReadmissionMarkers.IsRejoining(host.Disk, _settings.DataDir) };
                 break;
-            case StartStep.WaitForBackupDirectory:
-                _answers = _answers with { WhileWaitingForBackups = await FirstStart.WaitForBackupDirectoryAsync().ConfigureAwait(false) };
+            case StartStep.FindEarlierBackups:
+                var (earlier, running) = await FirstStart.FindEarlierBackupsAsync().ConfigureAwait(false);
+                _facts = _facts with { EarlierBackups = earlier };
+                _answers = _answers with { WhileWaitingForBackups = new PeerAnswers.Reply(running) };
                 break;
             case StartStep.ReadBackup:
-                _facts = _facts with { Backup = await FirstStart.ReadBackupAsync().ConfigureAwait(false) };
+                _facts = _facts with { Backup = await FirstStart.ReadBackupAsync(_facts.EarlierBackups!).ConfigureAwait(false) };
                 _download = _facts.Backup.Plan is { Continuous: not null } found ? new EarlyDownload(found, host, _settings) : null;
                 break;
             case StartStep.WaitForOtherMembers:
-                var reply = await FirstStart.WaitForOtherMembersAsync(member!, _facts.Stored!.HasServed).ConfigureAwait(false);
+                var reply = await FirstStart.WaitForOtherMembersAsync(member!, _facts.Stored!.HasServed, _facts.EarlierBackups!).ConfigureAwait(false);
                 _answers = _answers with { BeforeBootstrap = reply };
                 break;
             case StartStep.AskToJoin:
                 _answers = _answers with { ForJoin = await FirstStart.AskToJoinAsync().ConfigureAwait(false) };
-                break;
-            case StartStep.FindEarlierBackups:
-                _facts = _facts with { EarlierBackups = FirstStart.FindEarlierBackups(member!) };
                 break;
             default:
                 throw new ArgumentException($"{step} belongs to {nameof(LockedDirectory)}", nameof(step));

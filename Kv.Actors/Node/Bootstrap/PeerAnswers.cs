@@ -12,7 +12,7 @@ internal sealed record PeerAnswers
     /// <summary>The answer to a member whose stored member list lacks its own peer URLs.</summary>
     public Reply? ConfiguredCluster { get; init; }
 
-    /// <summary>The answer of a running cluster while the backup directory was missing.</summary>
+    /// <summary>The answer of a running cluster while a backup location could not be read.</summary>
     public Reply? WhileWaitingForBackups { get; init; }
 
     /// <summary>The answer to an initial member that is about to bootstrap or restore.</summary>

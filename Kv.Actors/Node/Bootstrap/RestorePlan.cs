@@ -36,7 +36,7 @@ internal sealed record RestorePlan
     /// <summary>Newer backups that were skipped because they are damaged.</summary>
     public required IReadOnlyList<string> Damaged { get; init; }
 
-    /// <summary>Backups in the member's backup directory that have later data, newest first.</summary>
+    /// <summary>Backups in the member's backup locations that have later data, newest first.</summary>
     public required IReadOnlyList<StoredBackup> Newer { get; init; }
 
     /// <summary>The lineage and revision of the data that the restore replaces; null without any.</summary>
@@ -141,7 +141,17 @@ internal sealed record RestorePlan
     /// <summary>Returns the plan with another identity, as the first pod of a StatefulSet may restore alone.</summary>
     public RestorePlan WithInitial(MemberIdentity initial) => this with { Initial = initial, Members = initial.InitialMembers };
 
-    private static BackupOwner OwnerOf(KvSettings settings)
+    /// <summary>Returns the plan with those of some timelines in <see cref="Newer"/> that have later data.</summary>
+    /// <param name="ends">See <see cref="FoundBackups.Timelines"/>.</param>
+    public RestorePlan Beside(IReadOnlyList<StoredBackup> ends, KvSettings settings)
+    {
+        var owner = OwnerOf(settings);
+        var later = ends.Where(end => BackupSearch.HasLaterData(end, Backup, owner));
+        return this with { Newer = [.. BackupHistory.Of(Newer.Concat(later)).SelectMany(static history => history.Backups)] };
+    }
+
+    /// <summary>Describes a member by the cluster that its flags would bootstrap.</summary>
+    public static BackupOwner OwnerOf(KvSettings settings)
     {
         var members = InitialCluster.CreateMembers(settings.InitialMembers, settings.ClusterToken);
         var cluster = MemberIds.Cluster(members.Select(static member => member.Id));

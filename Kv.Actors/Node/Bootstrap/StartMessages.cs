@@ -1,3 +1,4 @@
+using System.Globalization;
 using Kv.Actors.Apply;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
@@ -31,6 +32,20 @@ internal static class StartMessages
     public static string HasServed(NodeId member, KvSettings settings) =>
         $"{InitialCluster.AlreadyBootstrapped(member)}, and {settings.DataDir} does not hold its data: mount the volume of {settings.Name}. "
         + $"If the data is lost: etcdctl member remove {member}; {Join(settings)}";
+
+    /// <summary>The member would bootstrap an empty cluster beside a backup.</summary>
+    public static string BesideBackup(EarlierBackup backup)
+    {
+        var time = DateTimeOffset.FromUnixTimeMilliseconds(backup.Time);
+        var found = string.Create(CultureInfo.InvariantCulture, $"{backup.Location} has a backup of {time:yyyy-MM-dd HH:mm} UTC, revision {backup.Revision}");
+        var (reason, newCluster) = backup.WhyUnsure is { } why
+            ? ($"this cluster may have run before, but this member has no data: {found}, which may be its own: {why}", "another --backup-to")
+            : ($"this cluster has run before, but this member has no data: {found}", "a new --initial-cluster-token or other backup locations");
+        return $"{reason}. If the data is on a volume that is not mounted, mount it. "
+            + "If another member still has its data, which may be newer, start that member or run \"kvactors recover\" there. "
+            + $"To restore the backup, add --restore-from={RecoveryAdvice.Quote(backup.Location)} on every member. "
+            + $"To start an empty cluster instead, give it {newCluster}";
+    }
 
     /// <summary>The member was added to a running cluster, but has the flags of an initial member.</summary>
     public static string WasAdded(NodeId member) =>

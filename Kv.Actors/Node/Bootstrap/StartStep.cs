@@ -19,8 +19,11 @@ internal enum StartStep
     /// <summary>Begins the incarnation of a member without data, cancels a forced start, and reads <see cref="DiskFacts.IsRejoining"/>.</summary>
     BeginWithoutData,
 
-    /// <summary>Waits until the backup directory exists or a running cluster answers: <see cref="PeerAnswers.WhileWaitingForBackups"/>.</summary>
-    WaitForBackupDirectory,
+    /// <summary>
+    /// Waits until the backup locations are read or a running cluster answers: <see cref="DiskFacts.EarlierBackups"/> or
+    /// <see cref="PeerAnswers.WhileWaitingForBackups"/>.
+    /// </summary>
+    FindEarlierBackups,
 
     /// <summary>Finds the backup that <c>--restore-from</c> names: <see cref="DiskFacts.Backup"/>.</summary>
     ReadBackup,
@@ -30,7 +33,4 @@ internal enum StartStep
 
     /// <summary>Asks for the member list of the cluster to join: <see cref="PeerAnswers.ForJoin"/>.</summary>
     AskToJoin,
-
-    /// <summary>Looks for backups that show that this cluster has run before: <see cref="DiskFacts.EarlierBackups"/>.</summary>
-    FindEarlierBackups,
 }

@@ -33,6 +33,13 @@ internal sealed class TimelineChoice
     /// <summary>The timelines with a readable base.</summary>
     public IReadOnlyList<TimelineSummary> Readable => _readable;
 
+    /// <summary>The ends of the other timelines, as far as the names of their objects describe them.</summary>
+    public IEnumerable<StoredBackup> UnreadableEnds => _unreadable.Select(timeline => timeline.EndIn(_location));
+
+    /// <summary>Returns the end of a timeline whose bases cannot be read, and the reason; null if there is none.</summary>
+    public (StoredBackup End, string Reason)? FindUnreadableBase() =>
+        _unreadable.Find(static timeline => timeline.HasBase) is { } found ? (found.EndIn(_location), found.Reason) : null;
+
     /// <summary>Finds a point in a chosen timeline, as <see cref="TimelineSearch.FindAsync"/> does. A refusal names the timeline if there are others.</summary>
     public async Task<RestoreTarget> SearchAsync(TimelineSummary chosen, RestorePoint point, CancellationToken cancel)
     {
@@ -243,10 +250,15 @@ internal sealed class TimelineChoice
         }
 
         /// <summary>Whether another timeline has replaced it. One without a base is no ancestor of any, so there the times decide.</summary>
-        public bool Precedes(TimelineSummary other)
+        public bool Precedes(TimelineSummary other) =>
+            EndIn(other.Timeline.Store.Location).IsReplacedBy(other.End.Lineage) || (!HasBase && End.Time < other.End.Lineage.CreatedAt);
+
+        /// <summary>Describes <see cref="End"/> as a backup in a store.</summary>
+        public StoredBackup EndIn(string store) => new($"{store}/{Name}", End.Revision, Lineage.Empty with { Id = Name.Lineage }, MemberSet.Empty)
         {
-            var end = new StoredBackup("", End.Revision, Lineage.Empty with { Id = Name.Lineage }, MemberSet.Empty) { Index = End.Index, AppliedAt = End.Time };
-            return end.IsReplacedBy(other.End.Lineage) || (!HasBase && End.Time < other.End.Lineage.CreatedAt);
-        }
+            Name = new BackupFile(Name.Cluster, default, End.Revision),
+            Index = End.Index,
+            AppliedAt = End.Time,
+        };
     }
 }

@@ -100,9 +100,16 @@ internal static class BackupSearch
         catalog.Refresh();
         RefuseDenied(catalog.Entries.Where(entry => entry.BelongsTo(owner)));
         RefuseLocked(catalog.Entries.Where(entry => entry.BelongsTo(owner) && entry.IsNamedAfter(backup)));
-        var later = catalog.Usable.Where(other => owner.Owns(other) && IsLater(other, backup));
+        var later = catalog.Usable.Where(other => HasLaterData(other, backup, owner));
         var newestFirst = BackupHistory.Of(later).SelectMany(static history => history.Backups);
         return [.. newestFirst.Where(other => catalog.Verify(other) is not null)];
+    }
+
+    /// <summary>Whether a backup of either kind has later data than another one, and is the member's or continues that one on other machines.</summary>
+    public static bool HasLaterData(StoredBackup other, StoredBackup backup, BackupOwner owner)
+    {
+        var continuesIt = backup.Lineage.Id != 0 && (other.Lineage.Id == backup.Lineage.Id || other.Lineage.Replaces(backup.Lineage));
+        return (continuesIt || owner.Owns(other)) && IsLater(other, backup);
     }
 
     private static StoredBackup VerifyFile(BackupDisk disk, string path)

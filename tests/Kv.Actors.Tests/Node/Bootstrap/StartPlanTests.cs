@@ -47,7 +47,9 @@ public sealed class StartPlanTests
         ("no data", "", "running", "Bootstrap late"),
         ("no data, `kvactors-founded`", "", "starting", "Bootstrap late"),
         ("no data, earlier backups", "", "no answer", "Refuse: `this cluster has run before`"),
+        ("no data, earlier backups", "", "starting", "Refuse: `this cluster has run before`"),
         ("no data, earlier backups", "", "running", "Bootstrap late"),
+        ("no data, unreadable backups", "", "running", "Bootstrap late"),
         ("no data, read-only copy", "force", "", "Refuse: `holds no data`"),
         ("no data", "not listed", "", "Refuse: `couldn't find local name`"),
         ("no data", "listed with another URL", "", "Refuse: `missing from --initial-advertise-peer-urls`"),
@@ -76,7 +78,7 @@ public sealed class StartPlanTests
         ("no data", "restore", "restoring", "Restore"),
         ("no data", "restore", "restored", "Join"),
         ("no data", "restore", "running", "Join"),
-        ("no data, no backup directory", "restore", "restored", "Join"),
+        ("no data, unreadable backups", "restore", "restored", "Join"),
         ("no data", "restore", "restored, has served", "Refuse: `has already been bootstrapped`"),
         ("no data", "restore, manage", "restored, has served", "Rejoin"),
         ("no data, a newer backup", "restore", "no answer", "Refuse: `there is a newer backup`"),
@@ -143,8 +145,8 @@ public sealed class StartPlanTests
     [InlineData("another cluster's data", "manage", "LockDirectory ReadIdentity AskClusterId")]
     [InlineData("own data", "manage, restore", "LockDirectory ReadIdentity OpenLog")]
     [InlineData("no data", "existing", "LockDirectory ReadIdentity OpenLog BeginWithoutData AskToJoin")]
-    [InlineData("no data", "restore", "LockDirectory ReadIdentity OpenLog BeginWithoutData WaitForBackupDirectory ReadBackup WaitForOtherMembers")]
-    [InlineData("no data, no backup directory", "restore", "LockDirectory ReadIdentity OpenLog BeginWithoutData WaitForBackupDirectory")]
+    [InlineData("no data", "restore", "LockDirectory ReadIdentity OpenLog BeginWithoutData FindEarlierBackups ReadBackup WaitForOtherMembers")]
+    [InlineData("no data, unreadable backups", "restore", "LockDirectory ReadIdentity OpenLog BeginWithoutData FindEarlierBackups")]
     public void A_start_gathers_only_the_facts_that_it_needs(string disk, string flags, string steps)
     {
         var scenario = new StartScenario(disk, flags, "running");

@@ -36,11 +36,11 @@ internal sealed class StartScenario
         Log = new DiskFacts.OpenedLog(),
         IsRejoining = false,
         Backup = Usable(new RestorePlan { Backup = _backup, Damaged = [], Newer = [], Members = _initial.InitialMembers, Token = "", Initial = _initial }),
-        EarlierBackups = new DiskFacts.FoundBackups(null),
+        EarlierBackups = new FoundBackups(null, []),
     };
 
     private PeerMessage.MemberListResponse? _answer;
-    private bool _lacksBackupDirectory;
+    private bool _cannotReadBackups;
 
     public StartScenario(string disk, string flags, string cluster)
     {
@@ -72,11 +72,12 @@ internal sealed class StartScenario
                 StartStep.AskClusterId => (disk, peers with { ConfiguredCluster = new(_answer) }),
                 StartStep.OpenLog => (disk with { Log = _disk.Log }, peers),
                 StartStep.BeginWithoutData => (disk with { IsRejoining = _disk.IsRejoining }, peers),
-                StartStep.WaitForBackupDirectory => (disk, peers with { WhileWaitingForBackups = new(_lacksBackupDirectory ? _answer : null) }),
+                StartStep.FindEarlierBackups when _cannotReadBackups && _answer is not null && MemberLists.IsRunning(_answer) =>
+                    (disk, peers with { WhileWaitingForBackups = new(_answer) }),
+                StartStep.FindEarlierBackups => (disk with { EarlierBackups = _disk.EarlierBackups }, peers with { WhileWaitingForBackups = new(null) }),
                 StartStep.ReadBackup => (disk with { Backup = _disk.Backup }, peers),
                 StartStep.WaitForOtherMembers => (disk, peers with { BeforeBootstrap = new(_answer, gather.Member!) }),
                 StartStep.AskToJoin => (disk, peers with { ForJoin = new(_answer, ["http://b:2380"]) }),
-                StartStep.FindEarlierBackups => (disk with { EarlierBackups = _disk.EarlierBackups }, peers),
                 _ => throw Unknown($"{gather.Step}"),
             };
         }
@@ -104,10 +105,10 @@ internal sealed class StartScenario
     {
         var (stored, plan) = (_disk.Stored!, _disk.Backup!.Plan!);
         var strangers = NewIdentity.FromFlags(_defaults with { Name = "x", InitialMembers = Members("x", "y") });
-        _lacksBackupDirectory |= phrase == "no backup directory";
+        _cannotReadBackups |= phrase == "unreadable backups";
         _disk = phrase switch
         {
-            "no data" or "no backup directory" => _disk,
+            "no data" or "unreadable backups" => _disk,
             "own data" => WithIdentity(_own),
             "etcd's data" => _disk with { IsEtcdDirectory = true },
             "a removed member's data" => WithIdentity(_own with { Removed = true }),
@@ -123,7 +124,7 @@ internal sealed class StartScenario
             "`kvactors-unusable`" => _disk with { Stored = stored with { Unusable = "its data differs" } },
             "`kvactors-founded`" => _disk with { Stored = stored with { HasServed = true } },
             "`kvactors-rejoining`" => _disk with { IsRejoining = true },
-            "earlier backups" => _disk with { EarlierBackups = new DiskFacts.FoundBackups(new BackupFile(_initial.Cluster, DateTime.UnixEpoch, 10)) },
+            "earlier backups" => _disk with { EarlierBackups = new FoundBackups(new EarlierBackup("/backups", Revision: 10, Time: 0), []) },
             "no usable backup" => _disk with { Backup = new DiskFacts.NamedBackup(null, "no backup can be restored") },
             "a newer backup" => _disk with { Backup = Usable(plan with { Newer = [_backup with { Path = "/backups/new.db", Revision = 20 }] }) },
             "a backup without this member" => _disk with { Backup = Usable(plan with { Initial = null, WhyNotHere = "it is not among the members" }) },

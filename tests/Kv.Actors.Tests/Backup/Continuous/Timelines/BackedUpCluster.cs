@@ -91,6 +91,16 @@ internal static class BackedUpCluster
         }
     }
 
+    /// <summary>Makes the uploads of some members fail. They can still read the bucket, as a first start must.</summary>
+    public static void RefuseUploads(this TestCluster cluster, params IEnumerable<string> names)
+    {
+        foreach (var name in names)
+        {
+            cluster.StoreOf(name).Before = static (verb, _, _) =>
+                verb == "put" ? Task.FromException(new IOException("the bucket is full")) : Task.CompletedTask;
+        }
+    }
+
     /// <summary>Rebuilds a point, and describes its state.</summary>
     public static async Task<string> RebuildAsync(this TestCluster cluster, RestorePoint point, string keyFile = "", string from = MemoryObjectStore.Url)
     {

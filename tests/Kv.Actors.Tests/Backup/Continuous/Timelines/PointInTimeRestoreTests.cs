@@ -207,8 +207,10 @@ public class PointInTimeRestoreTests
     public async Task A_restore_does_not_choose_between_two_clusters_that_share_a_prefix()
     {
         await using var one = await StartAsync("", "a");
-        await using var two = new TestCluster(hocon: Hocon) { Bucket = one.Bucket };
-        await two.StartAsync("a", ["a"]);
+        await using var two = new TestCluster { Bucket = one.Bucket };
+        await two.StartAsync("a", ["a"]);                      // it has the same id, so it would not bootstrap beside that backup
+        await two.StopAsync("a");
+        await two.StartAsync("a", ["a"], more: Hocon);
         var states = (await one.ApplyAsync("a", Put("k", "one")), await two.ApplyAsync("a", Put("k", "two")));
         await Task.WhenAll(one.UploadedAsync(), two.UploadedAsync());
 
@@ -237,7 +239,7 @@ public class PointInTimeRestoreTests
         await cluster.PutAsync("a", "k", "old");
         await cluster.LoseAllAsync();
         var oldBases = cluster.Objects("/bases/");
-        cluster.StoreOf("a").Before = static (verb, _, _) => verb == "put" ? Task.FromException(new IOException("the bucket is full")) : Task.CompletedTask;
+        cluster.RefuseUploads("a");
         await cluster.StartAsync("a", ["a"], more: Restore);
         var state = Describe(await cluster.ApplyAsync("a", Put("k", "new")));
         var beforeBase = await PassMillisecondAsync();

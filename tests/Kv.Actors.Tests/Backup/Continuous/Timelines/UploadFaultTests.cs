@@ -15,10 +15,10 @@ public class UploadFaultTests
     [Fact]
     public async Task Another_member_continues_without_a_gap_when_the_uploader_loses_the_bucket()
     {
-        // Only one member reaches the bucket at first. Otherwise a second would upload a base too, if the first is late by an upload interval.
+        // Only one member can upload at first. Otherwise a second would upload a base too, if the first is late by an upload interval.
         string[] names = ["a", "b", "c"];
         await using var cluster = new TestCluster(hocon: BackedUpCluster.Hocon);
-        cluster.CutOff(true, "b", "c");
+        cluster.RefuseUploads("b", "c");
         await Task.WhenAll(names.Select(name => cluster.StartAsync(name, names)));
         await Eventually.HoldsAsync(() => cluster.Objects("/bases/").Count > 0);
         cluster.CutOff(false, "b", "c");

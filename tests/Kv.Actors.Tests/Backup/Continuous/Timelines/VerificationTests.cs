@@ -199,7 +199,7 @@ public class VerificationTests
     private static async Task<TestCluster> StartWithSegmentAsync(string hocon)
     {
         var cluster = new TestCluster(hocon: Hocon + hocon);
-        cluster.CutOff(true, "a");
+        cluster.RefuseUploads("a");
         await cluster.StartAsync("a", ["a"]);
         await cluster.PutAsync("a", "k", "v");
         cluster.CutOff(false, "a");

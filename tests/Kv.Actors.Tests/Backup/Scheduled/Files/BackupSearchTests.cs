@@ -154,9 +154,6 @@ public sealed class BackupSearchTests
         Assert.Null(BackupGuard.Find(_bench.Disk, _settings, new BackupOwner(new ClusterId(8), ["http://b:2380"])));
         Assert.Null(BackupGuard.Find(_bench.Disk, _settings, Owner with { Cluster = new ClusterId(8), Token = "second" }));
         Assert.Null(BackupGuard.Find(_bench.Disk, BackupSettings.None, Owner));
-        var reason = BackupGuard.Explain(_settings, Assert.NotNull(BackupGuard.Find(_bench.Disk, _settings, Owner)));
-        Assert.Contains("has a backup of 2026-12-25 12:00 UTC, revision 2", reason, StringComparison.Ordinal);
-        Assert.Contains("--restore-from=/backup", reason, StringComparison.Ordinal);
         Assert.Equal(backup.Name, BackupGuard.Find(_bench.Disk, _settings, Owner with { Cluster = new ClusterId(8) }));
         Assert.Equal(backup.Name, BackupGuard.Find(_bench.Disk, _settings, Owner with { Cluster = new ClusterId(8), Token = "first" }));
         _bench.Disk.Overwrite(backup.Path, [1]);
