@@ -56,6 +56,30 @@ public sealed partial class RestoreTests
         Assert.Equal("k\nproduction\n", await CtlAsync(production, "get", "k"));
     }
 
+    /// <summary>Regression: the member became ready, empty and without authentication.</summary>
+    [InteropFact("etcdctl")]
+    public async Task A_member_that_lost_its_volume_does_not_start_empty_and_the_advised_flag_brings_back_keys_and_users()
+    {
+        await using var member = KvServer.Prepare("one");
+        var location = Directory.CreateDirectory(Path.Combine(member.Scratch, "backup")).FullName;
+        string[] flags = ["--bcrypt-cost=4", $"--backup-to={location}"];
+        member.UseFlags(flags);
+        await member.LaunchAsync();
+        await BasesAsync(location, count: 1);
+        await CtlAsync(member, "put", "k", "v");
+        await CtlAsync(member, "user", "add", "root:secret");
+        await CtlAsync(member, "auth", "enable");
+        await member.TerminateAsync();
+        Directory.Delete(member.DataDir, recursive: true);
+
+        var refused = await Assert.ThrowsAsync<InvalidOperationException>(member.LaunchAsync);
+
+        Assert.Contains($"add --restore-from={location} on every member", refused.Message, StringComparison.Ordinal);
+        member.UseFlags([.. flags, $"--restore-from={location}"]);
+        await member.LaunchAsync();
+        Assert.Equal("k\nv\n", await CtlAsync(member, "--user=root:secret", "get", "k"));
+    }
+
     [InteropFact("etcdctl")]
     public async Task The_drill_of_the_manual_serves_the_backup_and_leaves_no_trace()
     {
