@@ -18,13 +18,15 @@ async function pastRevisions(minutes) {
 async function compact() {
   const past = await pastRevisions([10, 60]);
   const { revision, compactRevision } = state.overview;
-  const wanted = ({ keep, from }) => Number(keep === 'from' ? from : past.get(keep) ?? revision);
-  action({
+  const revisionOf = (keep) => String(past.get(keep) ?? revision);
+  const wanted = ({ from }) => Number(from);
+  const options = [...(past.has('60') ? [['60', 'the history of the last hour']] : []), ...(past.has('10') ? [['10', 'the history of the last 10 minutes']] : []), ['', 'no history'], ['from', 'the history from this revision on:']];
+  const { body } = action({
     title: 'Compact the history',
     about: [h('p', `All keys stay. Their old versions are removed, which frees space. The last compaction was at revision ${count(compactRevision)}, and the newest revision is ${count(revision)}.`)],
     fields: [
-      { name: 'keep', label: 'Keep', options: [...(past.has('60') ? [['60', 'the history of the last hour']] : []), ...(past.has('10') ? [['10', 'the history of the last 10 minutes']] : []), ['', 'no history'], ['from', 'the history from this revision on:']] },
-      { name: 'from', label: 'Revision', type: 'number', min: 1, value: String(revision) },
+      { name: 'keep', label: 'Keep', options },
+      { name: 'from', label: 'Revision', type: 'number', min: 1, required: true, value: revisionOf(options[0][0]) },
     ],
     command: (values) => ['compaction', String(wanted(values))],
     warning: 'This cannot be undone. Watchers that are further behind have to restart.',
@@ -35,6 +37,11 @@ async function compact() {
       return `The history before revision ${count(wanted(values))} was removed.`;
     },
   });
+
+  // Only the revision counts. Each field follows the other, so the two never disagree.
+  const { keep, from } = body.querySelector('form').elements;
+  keep.addEventListener('input', () => { if (keep.value !== 'from') from.value = revisionOf(keep.value); });
+  from.addEventListener('input', () => { keep.value = 'from'; });
 }
 
 /** Reads a snapshot as `etcdctl snapshot save` does. The stream must end with its checksum, so a truncated file is never saved. */

@@ -88,6 +88,20 @@ module.exports = {
     await visitor.see('A compaction has removed the value from that time.');
   },
 
+  async 'a compaction uses the revision that was typed'(visitor) {
+    const typed = (await visitor.put('app/typed', '1')).header.revision;
+    for (const value of ['2', '3']) await visitor.put('app/typed', value);
+    await visitor.reopen('#/admin/data');
+    await visitor.button('Compact …').click();
+    await visitor.field('Revision', visitor.dialog).fill(typed);
+    assert.strictEqual(await visitor.field('Keep', visitor.dialog).inputValue(), 'from');
+    assert.match(await visitor.dialog.locator('code').textContent(), new RegExp(` compaction ${typed}$`));
+    await visitor.confirm('Compact');
+    await visitor.hear(/^The history before revision/);
+    const { kvs } = await visitor.call('kv/range', { key: Buffer.from('app/typed').toString('base64'), revision: typed });
+    assert.strictEqual(Buffer.from(kvs[0].value, 'base64').toString(), '1');
+  },
+
   async 'an alarm says what to do and is disarmed'(visitor) {
     const { members } = await visitor.call('cluster/member/list');
     await visitor.call('maintenance/alarm', { action: 'ACTIVATE', memberID: members[0].ID, alarm: 'NOSPACE' });
