@@ -33,14 +33,16 @@ internal sealed class UndoBatches(int maxTxnOps, int maxRequestBytes)
     public bool IsTooLarge(UndoStep step) => (2L * step.Key.Length) + (step.Old?.ValueLength ?? 0) > maxRequestBytes;
 
     /// <summary>Groups writes in their order. A write that exceeds the size limit forms its own batch, and the member decides whether it fits.</summary>
+    /// <remarks>Each of the <see cref="KubernetesObjects"/> forms its own batch too.</remarks>
     public IEnumerable<List<UndoStep>> Pack(IEnumerable<UndoStep> writes)
     {
         var (maxKeys, maxBytes) = (Math.Clamp(maxTxnOps - 1, 1, MaxKeys), Math.Min(maxRequestBytes - HeaderBytes, MaxBytes));     // nesting takes one operation
-        var (batch, bytes) = (new List<UndoStep>(), 0L);
+        var (batch, bytes, hasObject) = (new List<UndoStep>(), 0L, false);
         foreach (var step in writes)
         {
             var size = StepBytes + (2L * step.Key.Length) + (step.Old?.ValueLength ?? 0);
-            if (batch.Count == maxKeys || (batch.Count > 0 && bytes + size > maxBytes))
+            var isObject = KubernetesObjects.IsObject((step.Old ?? step.Current)!);
+            if (batch.Count == maxKeys || (batch.Count > 0 && (isObject || hasObject || bytes + size > maxBytes)))
             {
                 yield return batch;
                 (batch, bytes) = ([], 0);
@@ -48,6 +50,7 @@ internal sealed class UndoBatches(int maxTxnOps, int maxRequestBytes)
 
             batch.Add(step);
             bytes += size;
+            hasObject = isObject;
         }
 
         if (batch.Count > 0)

@@ -48,6 +48,24 @@ public sealed class UndoServiceTests(UndoServiceTests.SmallLimits node) : IClass
         Assert.Equal(revision, Keys.CurrentRevision);
     }
 
+    [Theory]
+    [InlineData("/registry/pods/", "any", 6)]
+    [InlineData("team/registry/pods/", "any", 6)]
+    [InlineData("/own-prefix/pods/", "k8s\0", 6)]
+    [InlineData("/own-prefix/secrets/", "k8s:enc:aescbc:v1:", 6)]
+    [InlineData("/own-prefix/example.org/widgets/", "{\"apiVersion\":", 6)]
+    [InlineData("/application/", "any", 2)]
+    public async Task Each_object_of_kubernetes_gets_a_revision_of_its_own(string prefix, string start, int revisions)
+    {
+        _prefix = prefix;
+        var to = await PutAsync($"{start}old", "a", "b", "c", "d");
+        await DeleteAsync("a", "b");
+        var before = await PutAsync($"{start}wrong", "c", "d", "e", "f");
+
+        Assert.Equal("Recreate a b, Revert c d, Delete e f", await ApplyAsync(await PlanAsync(to)));
+        Assert.Equal(revisions, Keys.CurrentRevision - before);
+    }
+
     [Fact]
     public async Task Events_are_recreated_only_in_their_order_and_while_no_projection_has_offsets()
     {
