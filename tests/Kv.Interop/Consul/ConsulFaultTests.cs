@@ -57,6 +57,30 @@ public sealed class ConsulFaultTests
             entries.SelectMany(static entry => entry.Checks).Count(check => check.ServiceName == "web" && status.Equals(check.Status));
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task A_service_that_dies_while_the_store_is_full_turns_critical()
+    {
+        await using var api = await ConsulApiServer.StartAsync("--listen-consul-dns=", "--quota-backend-bytes=1000000");
+        using var client = new ConsulClient(settings => settings.Address = api.Address);
+        using var target = new TcpListener(IPAddress.Loopback, 0);
+        target.Start();
+        var check = new AgentServiceCheck { TCP = target.LocalEndpoint.ToString(), Interval = TimeSpan.FromSeconds(1) };
+        await client.Agent.ServiceRegister(new AgentServiceRegistration { Name = "web", Check = check });
+        await UntilAsync(client, "web", static entries => entries is [var only] && only.Checks.All(static own => HealthStatus.Passing.Equals(own.Status)));
+        var full = await Assert.ThrowsAsync<ConsulRequestException>(async () =>
+        {
+            for (var i = 0; i < 100; i++)
+            {
+                await client.KV.Put(new KVPair($"large/{i}") { Value = TestValues.Create($"large/{i}", 100_000) });
+            }
+        });
+        Assert.Contains("database space exceeded", full.Message, StringComparison.Ordinal);
+
+        target.Stop();
+
+        await UntilAsync(client, "web", static entries => entries[0].Checks.Any(static own => HealthStatus.Critical.Equals(own.Status)));
+    }
+
     [Fact(Timeout = 60_000)]
     public async Task Large_answers_are_refused_while_clients_that_do_not_read_hold_the_memory()
     {

@@ -234,6 +234,10 @@ internal sealed class CatalogChanges(ServiceCatalog catalog, DateTimeOffset now,
             {
                 txn.PutState(owner.Key, check.Id, new CheckState(asked, "", now), known.Lease);
             }
+            else if (check is { IsCalled: true, Status: { } initial } && initial != (known?.Status ?? CheckDefinition.Critical))
+            {
+                txn.PutState(owner.Key, check.Id, new CheckState(initial, "", now, IsInitial: true), LeaseId.None);
+            }
         }
     }
 

@@ -100,7 +100,13 @@ internal sealed record ExternalCheck(
     string? OSService = null, TimeSpan Interval = default, TimeSpan Timeout = default, TimeSpan DeregisterAfter = default);
 
 /// <summary>The stored form of a check's latest result, with the time at which it was written.</summary>
-internal sealed record CheckState(string Status, string Output, DateTimeOffset At);
+/// <param name="IsInitial">Whether it is the status that the check was registered with, which holds until the first result.</param>
+internal sealed record CheckState(string Status, string Output, DateTimeOffset At, bool IsInitial = false)
+{
+    /// <summary>The time of the result; null if there is none yet.</summary>
+    [JsonIgnore]
+    public DateTimeOffset? ResultAt => IsInitial ? null : At;
+}
 
 /// <summary>The source-generated serializer of the records. It omits properties that have their default value.</summary>
 [JsonSourceGenerationOptions(

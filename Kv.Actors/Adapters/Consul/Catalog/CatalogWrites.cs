@@ -30,6 +30,16 @@ internal static class CatalogWrites
         return error;
     }
 
+    /// <summary>Commits a plan that may store results of checks. If the store is full, it commits what <see cref="FullStore"/> leaves of it.</summary>
+    public static async Task<AdapterError?> WriteResultsAsync(
+        this StoreClient store, IStoreCaller caller, Func<StoreView, WritePlan> plan, RequesterKind kind = RequesterKind.AdapterClient)
+    {
+        var error = await store.WriteCatalogAsync(caller, plan, kind).ConfigureAwait(false);
+        return error == StoreError.NoSpace
+            ? await store.WriteCatalogAsync(caller, view => FullStore.WithoutPuts(plan(view), new ServiceCatalog(view.Kv)), kind).ConfigureAwait(false)
+            : error;
+    }
+
     /// <summary>A lease that has other keys is left alone, because a result can be written with any lease through etcd's API.</summary>
     private static LeaseId LeaseFreedBy(RequestOp operation, StoreView view)
     {

@@ -19,7 +19,7 @@ internal sealed class ExternalServices(StoreClient store)
 
     /// <summary>Registers the node, the service and the checks in one transaction.</summary>
     public Task<AdapterError?> RegisterAsync(IStoreCaller caller, CatalogRegistration registration) =>
-        store.WriteCatalogAsync(caller, view => PlanRegistration(view, registration));
+        store.WriteResultsAsync(caller, view => PlanRegistration(view, registration));
 
     /// <summary>Removes a service if its id is given, otherwise a check if its id is given, otherwise the node with all its services.</summary>
     public Task<AdapterError?> DeregisterAsync(IStoreCaller caller, string node, string serviceId, string checkId)

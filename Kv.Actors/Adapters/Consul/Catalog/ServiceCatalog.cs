@@ -276,11 +276,12 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
         var created = record.CreateRevision;
         if (kv.Get(CatalogKeys.Bytes(CatalogKeys.State(key, definition.Id))) is { } result && StoredRecords.State(result) is { } state)
         {
-            return new CheckEntry(definition, state.Status, state.Output, result.Lease, state.At, created, Math.Max(result.ModRevision, created));
+            return new CheckEntry(definition, state.Status, state.Output, result.Lease, state.ResultAt, created, Math.Max(result.ModRevision, created));
         }
 
         var (status, output) = definition switch
         {
+            { IsCalled: true } => (CheckDefinition.Critical, ""),       // not its initial status, because a full store deletes a result to fail a check
             { Ttl: null } => (definition.Status ?? CheckDefinition.Critical, ""),
             _ when definition.Id == CheckDefinition.Member => (CheckDefinition.Critical, "Agent not live or unreachable"),
             _ => (CheckDefinition.Critical, "TTL expired"),

@@ -134,7 +134,7 @@ internal sealed class AgentServices(StoreClient store)
             output = "no output is stored while the tenant is full";       // so that only changes of the status add to the history
         }
 
-        return Plan(view).Txn is null ? null : await store.WriteAsync(caller, Plan, RequesterKind.HealthCheck).ConfigureAwait(false);
+        return Plan(view).Txn is null ? null : await store.WriteResultsAsync(caller, Plan, RequesterKind.HealthCheck).ConfigureAwait(false);
 
         WritePlan Plan(StoreView current) => CatalogAccess.IfPermitted(
             current, owner.Key, Changes(current).Update(owner.Key, checkId, status, output, granted.Value.IsNone ? null : granted.Value));

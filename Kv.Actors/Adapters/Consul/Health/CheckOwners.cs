@@ -16,9 +16,16 @@ internal sealed class CheckOwners(IReadOnlyCollection<string> members)
     public IReadOnlyCollection<string> Replicas { get; init; } = [];
 
     /// <summary>Creates the assignment for the members that are running according to the catalog.</summary>
-    public static CheckOwners Of(ServiceCatalog catalog, MemberSet cluster)
+    /// <param name="isFull">Whether the store is full, so that no member can register again. If then none seems to run, all count as running.</param>
+    public static CheckOwners Of(ServiceCatalog catalog, MemberSet cluster, bool isFull = false)
     {
-        var running = catalog.Members().Where(static node => node.IsRunningMember).Select(static node => node.Node).ToList();
+        var nodes = catalog.Members();
+        var running = nodes.Where(static node => node.IsRunningMember).Select(static node => node.Node).ToList();
+        if (isFull && !cluster.WithoutReplicas.Any(member => running.Contains(member.Name)))
+        {
+            running = [.. nodes.Select(static node => node.Node).Intersect(cluster.All.Select(static member => member.Name))];
+        }
+
         var replicas = running.Intersect(cluster.Replicas.Select(static replica => replica.Name)).ToList();
         return new CheckOwners([.. running.Except(replicas)]) { Replicas = replicas };
     }

@@ -72,8 +72,9 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
     }
 
     /// <summary>Renews the registration. A failure needs no handling, because the next heartbeat tries again.</summary>
-    private void Heartbeat() =>
-        _setup.Member.HeartbeatAsync().PipeTo(Self, success: static error => new HeartbeatEnded(error is null), failure: static _ => new HeartbeatEnded(false));
+    /// <remarks>A full store refuses the registration, but checks must run nevertheless.</remarks>
+    private void Heartbeat() => _setup.Member.HeartbeatAsync().PipeTo(
+        Self, success: static error => new HeartbeatEnded(error is null || error == StoreError.NoSpace), failure: static _ => new HeartbeatEnded(false));
 
     private void OnHeartbeatEnded(HeartbeatEnded ended)
     {
@@ -83,7 +84,7 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
             Step(() => _monitor.FollowMembers(_store.LocalState));
         }
 
-        if (ended.Succeeded && _listener is null)
+        if (ended.MayRunChecks && _listener is null)
         {
             var changed = _changed;
             KeyRange[] watched =
@@ -193,7 +194,7 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
 
     private sealed record HeartbeatDue;
 
-    private sealed record HeartbeatEnded(bool Succeeded);
+    private sealed record HeartbeatEnded(bool MayRunChecks);
 
     private sealed record CatalogChanged;
 

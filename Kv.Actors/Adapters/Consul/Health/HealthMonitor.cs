@@ -34,7 +34,7 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
     private readonly Dictionary<string, (string Address, string Status, string? MemberStatus)> _nodes = new(StringComparer.Ordinal);
     private CheckOwners _owners = new([]);
     private MemberSet _members = MemberSet.Empty;
-    private bool _needsScan;
+    private bool _needsScan, _isFull;
 
     /// <summary>The time at which the next check, deregistration or end of sessions is due.</summary>
     public MonotonicTime NextDue => Earlier(
@@ -63,11 +63,11 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
 
         var nodes = records.Where(static record => record.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal)).ToList();
         var before = _owners;
-        var hasOtherMembers = root.Members != _members;
+        var hasOtherMembers = MayHaveOtherOwners(root);
         if (scans || hasOtherMembers || nodes.Count > 0 || records.Any(static record => record.StartsWith(_memberInstances, StringComparison.Ordinal)))
         {
-            _members = root.Members;
-            _owners = CheckOwners.Of(catalog, root.Members);
+            (_members, _isFull) = (root.Members, root.Alarms.HasNoSpace);
+            _owners = CheckOwners.Of(catalog, root.Members, _isFull);
         }
 
         if (scans || !_owners.IsSame(before))
@@ -88,10 +88,10 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
         }
     }
 
-    /// <summary>Assigns the records again if the members have changed. The promotion of a replica changes no key.</summary>
+    /// <summary>Assigns the records again if the members or the NOSPACE alarm have changed. Neither changes a key.</summary>
     public void FollowMembers(StoreRoot root)
     {
-        if (root.Members != _members)
+        if (MayHaveOtherOwners(root))
         {
             Refresh(root, []);
         }
@@ -131,7 +131,9 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
 
         result = result with { Status = status };
         var write = new HealthWrite.StoreResult(CatalogKeys.RecordOf(call.Key), call.Check.Id, result);
-        var changes = new CatalogChanges(new ServiceCatalog(kv), clock.GetUtcNow());
+        var catalog = new ServiceCatalog(kv);
+        TrackRecovery(catalog, write);
+        var changes = new CatalogChanges(catalog, clock.GetUtcNow());
         if (_writes.Contains(write.Key) || changes.Update(write.Record, write.CheckId, result.Status, result.Output) is not null)
         {
             _writes.Add(write);
@@ -158,6 +160,23 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
     public void FinishWrite(HealthWrite write, bool succeeded) => _writes.Finish(write, retries: !succeeded);
 
     private static MonotonicTime Earlier(MonotonicTime one, MonotonicTime other) => one < other ? one : other;
+
+    private bool MayHaveOtherOwners(StoreRoot root) => root.Members != _members || root.Alarms.HasNoSpace != _isFull;
+
+    /// <summary>Stops the deadline of a check that has recovered, even if a full store keeps it critical. A new failure starts it again.</summary>
+    private void TrackRecovery(ServiceCatalog catalog, HealthWrite.StoreResult result)
+    {
+        if (!_owned.TryGetValue(result.Record, out var owned))
+        {
+            return;
+        }
+
+        var hasChanged = result.Outcome.Status == CheckDefinition.Critical ? owned.Alive.Remove(result.CheckId) : owned.Alive.Add(result.CheckId);
+        if (hasChanged && catalog.CheckAt(result.Record, result.CheckId) is { Status: CheckDefinition.Critical, Definition.DeregisterAfter: not null })
+        {
+            TrackFailures(catalog.At(result.Record)!, owned);
+        }
+    }
 
     /// <summary>A write that has waited is obsolete if another member owns the record now, or the instance has recovered.</summary>
     private bool IsStillNeeded(HealthWrite write) => write switch
@@ -253,7 +272,7 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
         {
             var id = check.Definition.Id;
             criticalSince[id] = null;
-            if (check.Status != CheckDefinition.Critical)
+            if (check.Status != CheckDefinition.Critical || (check.Definition.IsCalled && owned.Alive.Contains(id)))
             {
                 continue;
             }
@@ -267,6 +286,7 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
         }
 
         owned.CriticalSince = criticalSince;
+        owned.Alive.IntersectWith(criticalSince.Keys);
         SetDeadline(entry.Key, owned, deadline);
     }
 
@@ -309,6 +329,9 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
 
         /// <summary>For each check id, the time at which this member first saw the check critical; null if it is not critical.</summary>
         public Dictionary<string, MonotonicTime?> CriticalSince { get; set; } = [];
+
+        /// <summary>The ids of the checks whose last run at this member was not critical, whatever is stored.</summary>
+        public HashSet<string> Alive { get; } = new(StringComparer.Ordinal);
 
         /// <summary>The time at which the instance is deregistered unless it recovers.</summary>
         public MonotonicTime Deadline { get; set; } = MonotonicTime.Never;

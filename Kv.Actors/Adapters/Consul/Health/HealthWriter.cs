@@ -12,6 +12,7 @@ internal sealed class HealthWriter(StoreClient store, Sessions sessions)
     {
         HealthWrite.DestroySession(var session) when Session.Find(store.LocalState.Kv, session.Id) is null => null,     // another member was faster
         HealthWrite.DestroySession(var session) => await sessions.DestroyAsync(session).ConfigureAwait(false),
+        HealthWrite.StoreResult => await store.WriteResultsAsync(store.Member, view => Plan(view, write)).ConfigureAwait(false),
         _ => await store.WriteCatalogAsync(store.Member, view => Plan(view, write)).ConfigureAwait(false),
     };
 

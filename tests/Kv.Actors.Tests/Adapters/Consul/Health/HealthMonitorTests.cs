@@ -115,6 +115,51 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
         }
     }
 
+    /// <summary>The test never stores a result, as a full store would not.</summary>
+    [Fact]
+    public async Task An_instance_that_has_recovered_is_not_deregistered_while_its_result_is_not_stored()
+    {
+        var clock = new FakeTimeProvider();
+        var monitor = await MonitorOfCalledCheckAsync(clock);
+        monitor.Refresh(Store.LocalState, null);
+        clock.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(monitor.TryStartCall(out var call));
+        monitor.FinishCall(State, call, new CallResult(CheckDefinition.Passing, ""));
+
+        clock.Advance(TimeSpan.FromHours(1));
+        monitor.DeregisterOverdue();
+        Assert.True(monitor.TryStartCall(out call));
+        Assert.Equal(MonotonicTime.Never, monitor.NextDue);
+
+        monitor.FinishCall(State, call, new CallResult(CheckDefinition.Critical, ""));
+        Assert.Equal(MonotonicTime.Now(clock).Plus(TimeSpan.FromMinutes(1)), monitor.NextDue);
+    }
+
+    [Fact]
+    public async Task Checks_run_in_a_full_store_in_which_no_member_can_register_again()
+    {
+        var clock = new FakeTimeProvider();
+        var monitor = await MonitorOfCalledCheckAsync(clock);
+        Assert.Null(await Store.RevokeLeaseAsync(new ServiceCatalog(State).Check("a", CheckDefinition.Member)!.Value.Check.Lease));
+        monitor.Refresh(Store.LocalState, null);
+        Assert.Equal(MonotonicTime.Never, monitor.NextDue);
+
+        monitor.FollowMembers(Store.LocalState with { Alarms = Store.LocalState.Alarms.Raise(Store.Node.Status.Self, AlarmType.Nospace) });
+        clock.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(monitor.TryStartCall(out _));
+    }
+
+    [Fact]
+    public async Task The_initial_status_of_a_check_holds_until_its_first_result()
+    {
+        var check = new CheckDefinition("c", "c", CheckDefinition.TcpType, Status: CheckDefinition.Passing, Interval: TimeSpan.FromHours(1), Target: "a:1");
+        var service = Instance("web") with { Checks = [check] };
+        await CommitAsync(Changes.Register(service, CatalogChanges.NoLeases)!);
+
+        Assert.True(new ServiceCatalog(State).Check("a", "c")?.Check is { Status: CheckDefinition.Passing, At: null });
+        Assert.Null(Changes.Register(service, CatalogChanges.NoLeases));
+    }
+
     [Fact]
     public async Task A_state_that_a_takeover_has_only_partly_copied_is_not_used()
     {
@@ -136,6 +181,16 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
     private static ServiceRecord Instance(string id) => new(id, "web", "a", "10.0.0.1", 80, Checks: [new CheckDefinition(id, id, "")]);
 
     private HealthMonitor NewMonitor() => new("a", new CheckSchedule(1, new Prng(1)), TimeProvider.System, this, maxWrites: 1);
+
+    /// <summary>Registers the member, and an instance that is deregistered a minute after its check has failed. The check runs once an hour.</summary>
+    private async Task<HealthMonitor> MonitorOfCalledCheckAsync(TimeProvider clock)
+    {
+        var check = new CheckDefinition(
+            "c", "c", CheckDefinition.TcpType, Interval: TimeSpan.FromHours(1), DeregisterAfter: TimeSpan.FromMinutes(1), Target: "web.invalid:80");
+        Assert.Null(await new MemberNode(Store, "a.invalid", 8500).HeartbeatAsync());
+        await CommitAsync(Changes.Register(Instance("web") with { Checks = [check] }, CatalogChanges.NoLeases)!);
+        return new HealthMonitor("a", new CheckSchedule(1, new Prng(1)), clock, this, maxWrites: 1);
+    }
 
     private async Task FillAsync(int from, int to)
     {
