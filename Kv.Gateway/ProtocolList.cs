@@ -43,7 +43,7 @@ internal sealed class ProtocolList : IAsyncDisposable
 
         if (context.Options.Consul is { } consul)
         {
-            _all.Add(new ConsulProtocol(context, consul));
+            _all.Add(new ConsulProtocol(context, consul, diagnosis.CheckMembersAsync));
         }
 
         if (context.Options.ZooKeeper is { } zooKeeper)

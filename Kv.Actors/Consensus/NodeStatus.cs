@@ -149,6 +149,9 @@ public sealed class NodeStatus
 
     internal TickDelays TickDelays { get; } = new();
 
+    /// <summary>Written by the Raft actor.</summary>
+    internal LeaderContact LeaderContact { get; } = new();
+
     /// <summary>Publishes a tick; called by the Raft actor.</summary>
     public void PublishTick(MonotonicTime now) => Interlocked.Exchange(ref _ticked, now.Nanoseconds);
 

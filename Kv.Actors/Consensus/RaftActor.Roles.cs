@@ -24,6 +24,11 @@ internal sealed partial class RaftActor
         (_soft, _softTerm) = (soft, _core.Term);
         _forwards.Restart();
         _leaseChanges = new UnappliedLeaseChanges();
+        if (before.Role == Role.Leader)
+        {
+            NoteEndOfLeadership();
+        }
+
         PublishStatus();
         if (soft == before && soft.Role != Role.Leader)
         {
@@ -50,6 +55,36 @@ internal sealed partial class RaftActor
         if (soft.Leader != RaftConfig.None)
         {
             LeaderFound(soft.Leader);
+        }
+    }
+
+    private void NoteLeaderContact(RaftMessage message)
+    {
+        ulong? commit = message switch
+        {
+            RaftMessage.Append append => append.Commit,
+            RaftMessage.Heartbeat heartbeat => heartbeat.Commit,
+            RaftMessage.InstallSnapshot install => install.Meta.Index,
+            _ => null,
+        };
+        if (commit is { } index && message.From == _core.Leader && message.Term == _core.Term)
+        {
+            var status = _setup.Member.Status;
+            status.LeaderContact.Heard(index, MonotonicTime.Now(_setup.Shared.Clock), status.AppliedIndex);
+        }
+    }
+
+    /// <summary>A leader notices late that it is cut off. Its data was last known to be current when it had heard from a majority.</summary>
+    private void NoteEndOfLeadership()
+    {
+        var status = _setup.Member.Status;
+        var heard = _core.ConfState.Voters
+            .Select(id => id == _core.Id ? status.Ticked : _setup.Member.Connected.LastHeard(new NodeId(id)))
+            .OrderDescending()
+            .ToList();
+        if (heard.ElementAtOrDefault(heard.Count / 2) is { } time)
+        {
+            status.LeaderContact.Heard(_core.Log.Committed, time, status.AppliedIndex);
         }
     }
 

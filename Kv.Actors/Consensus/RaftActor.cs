@@ -232,6 +232,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
 
         _core.CommitCanWait = _setup.Member.Audience.IsEmpty && _setup.Member.Waiting.Count == 0 && _root?.Takeover.IsActive != true;
         _core.Step(message);
+        NoteLeaderContact(message);
         LeaveOutContradictingMembers();
         TakeWantedSnapshot();
         Drain(urgent: message is not (RaftMessage.Propose or RaftMessage.Append or RaftMessage.AppendAccepted));

@@ -9,6 +9,14 @@ namespace Kv.Actors.Node;
 /// <content>The calls that protocol adapters need beside those of etcd's API. They make them through their store client.</content>
 public sealed partial class KvNode
 {
+    /// <summary>The time since the published state was last known to be current: zero on the leader, and null if it is unknown.</summary>
+    internal TimeSpan? DataAge => Status.Raft switch
+    {
+        { IsLeader: true } => TimeSpan.Zero,
+        { IsReplica: true } => Replica.Lag,
+        _ => Status.LeaderContact.Reached(Status.AppliedIndex) is { } contact ? MonotonicTime.Now(_setup.Shared.Clock).Since(contact) : null,
+    };
+
     /// <summary>Replicates a request of the member itself, which needs no permissions.</summary>
     internal Task<Outcome<TResponse>> ProposeOwnAsync<TResponse>(InternalRaftRequest request)
         where TResponse : class => _setup.Proposer.ProposeOwnAsync<TResponse>(request);

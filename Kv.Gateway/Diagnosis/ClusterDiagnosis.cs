@@ -6,6 +6,9 @@ namespace Kv.Gateway.Diagnosis;
 /// <summary>Applies the rules to the members' reports and this member's state. It needs no leader. Thread-safe.</summary>
 internal sealed class ClusterDiagnosis(ProtocolContext context)
 {
+    /// <summary>A healthy member's data is at most an election timeout and this time old. A replica measures its lag only twice a second.</summary>
+    private static readonly TimeSpan _ageMargin = TimeSpan.FromSeconds(1);
+
     private readonly KeyScans _scans = new(context.Clock);
 
     /// <summary>Returns the facts, with the members in the order of their names.</summary>
@@ -25,6 +28,14 @@ internal sealed class ClusterDiagnosis(ProtocolContext context)
             Hot = minuteAgo is { } since && !root.Kv.IsPartial ? KeyScan.FindHotKey(root.Kv.History, since.Revision) : null,
             HasUsers = root.Auth.IsEnabled,
         };
+    }
+
+    /// <summary>Returns the health of each member that has a report.</summary>
+    public MemberHealth[] HealthOf(MemberReport[] reports)
+    {
+        var node = context.Node();
+        var maxAge = node.Settings.ElectionTimeout + _ageMargin;
+        return Array.ConvertAll(reports, report => HealthOf(report, FactsOf(node, report, reports), maxAge));
     }
 
     /// <summary>Returns the findings that a user may see. For root, it scans the keys if a finding is about them.</summary>
@@ -47,6 +58,16 @@ internal sealed class ClusterDiagnosis(ProtocolContext context)
 
         var largest = await _scans.FindAsync(root.Kv).ConfigureAwait(false);
         return FindingRules.Find(facts with { Largest = largest });
+    }
+
+    private static MemberHealth HealthOf(MemberReport report, MemberFacts facts, TimeSpan maxAge)
+    {
+        var figures = facts.Figures;
+        TimeSpan? age = figures is { HasDataAgeSeconds: true, DataAgeSeconds: var seconds } && double.IsFinite(seconds) ? TimeSpan.FromSeconds(seconds) : null;
+        var isCurrent = figures is { HasDataAgeSeconds: true } ? age <= maxAge : !facts.LacksLeader;
+        return new MemberHealth(
+            report.Member, IsReachable: !facts.IsDisconnected || facts.IsHeardByOthers, IsHealthy: facts.HasAnswered && isCurrent,
+            figures is { HasTerm: true } ? figures.Term : null, figures?.CommitIndex, age);
     }
 
     private static MemberFacts FactsOf(KvNode node, MemberReport report, MemberReport[] all)

@@ -9,12 +9,13 @@ namespace Kv.Gateway.Diagnosis;
 /// <summary>Samples this member, checks the cluster at the same interval, and serves <c>kvactors status</c>.</summary>
 internal sealed class DiagnosisProtocol : IProtocol
 {
-    private static readonly TimeSpan _firstSample = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _firstSample = TimeSpan.FromSeconds(1), _reportsCacheTime = TimeSpan.FromSeconds(1);
 
     private readonly ProtocolContext _context;
     private readonly MetricsHistory _history;
     private readonly HealthMeter _health;
     private readonly FindingPublisher _publisher;
+    private readonly CachedResult<MemberReport[]> _recentReports;
     private ITimer? _timer;
     private Task? _checking;
     private volatile bool _isDisposed;
@@ -27,6 +28,7 @@ internal sealed class DiagnosisProtocol : IProtocol
         _publisher = new FindingPublisher(context.Metrics, context.Log, context.Clock);
         Reports = new MemberReports(context, new OwnReport(context, _history, _health, etcd.Watches));
         Cluster = new ClusterDiagnosis(context);
+        _recentReports = new CachedResult<MemberReport[]>(() => Reports.AskAsync(new MemberFiguresRequest()), _reportsCacheTime, context.Clock);
     }
 
     public MemberReports Reports { get; }
@@ -35,6 +37,9 @@ internal sealed class DiagnosisProtocol : IProtocol
 
     /// <inheritdoc/>
     public IEnumerable<HttpRoute> Routes => [CommandHttp.Route(StatusWire.Path, new StatusEndpoint(_context, Reports, Cluster).AnswerAsync)];
+
+    /// <summary>Returns the health of all members. They are asked at most once a second.</summary>
+    public async Task<MemberHealth[]> CheckMembersAsync() => Cluster.HealthOf(await _recentReports.GetAsync().ConfigureAwait(false));
 
     /// <inheritdoc/>
     public void OnNodeStarted()

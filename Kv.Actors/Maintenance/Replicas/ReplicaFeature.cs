@@ -17,20 +17,10 @@ internal sealed class ReplicaFeature(RunningCore node, CancellationToken stoppin
     private readonly ReplicaLag _lag = new();
 
     /// <summary>The age of this replica's data in seconds; infinite if it is unknown, and 0 on other members.</summary>
-    public double LagSeconds
-    {
-        get
-        {
-            var status = _setup.Member.Status;
-            if (!status.Raft.IsReplica)
-            {
-                return 0;
-            }
+    public double LagSeconds => _setup.Member.Status.Raft.IsReplica ? Lag?.TotalSeconds ?? double.PositiveInfinity : 0;
 
-            var reached = _lag.Reached(status.AppliedIndex);
-            return reached is { } point ? MonotonicTime.Now(_setup.Shared.Clock).Since(point.Time).TotalSeconds : double.PositiveInfinity;
-        }
-    }
+    /// <summary>The age of this replica's data; null if it is unknown.</summary>
+    public TimeSpan? Lag => _lag.Reached(_setup.Member.Status.AppliedIndex) is { } point ? MonotonicTime.Now(_setup.Shared.Clock).Since(point.Time) : null;
 
     /// <inheritdoc/>
     public override void Start()

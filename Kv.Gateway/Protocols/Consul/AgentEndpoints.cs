@@ -5,6 +5,8 @@ using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Health;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
+using Kv.Actors.Raft;
+using Kv.Gateway.Config;
 using Kv.Gateway.Consul.Requests;
 
 namespace Kv.Gateway.Consul;
@@ -14,6 +16,8 @@ namespace Kv.Gateway.Consul;
 /// <param name="dnsAddress">Returns the address of the DNS server, or null if there is none.</param>
 internal sealed class AgentEndpoints(ConsulStore store, Func<IPEndPoint?> dnsAddress) : IConsulEndpoints
 {
+    private string LeaderAddress => store.Leader is { } leader ? AddressOf(leader) : "";
+
     /// <inheritdoc/>
     public void AddTo(ConsulRoutes routes)
     {
@@ -30,14 +34,10 @@ internal sealed class AgentEndpoints(ConsulStore store, Func<IPEndPoint?> dnsAdd
     }
 
     /// <summary>Returns a member's peer address without the scheme.</summary>
-    private static string AddressOf(ClusterMember member) =>
+    public static string AddressOf(ClusterMember member) =>
         member.PeerUrls.Select(static url => Uri.TryCreate(url, UriKind.Absolute, out var address) ? address.Authority : url).FirstOrDefault() ?? "";
 
-    private Task<ConsulAnswer> LeaderAsync(ConsulRequest request)
-    {
-        var leader = store.Node.PublishedState.Current.Members.Find(new NodeId(store.Node.Status.Raft.Leader));
-        return Task.FromResult(ConsulAnswer.Json(json => json.WriteStringValue(leader is null ? "" : AddressOf(leader))));
-    }
+    private Task<ConsulAnswer> LeaderAsync(ConsulRequest request) => Task.FromResult(ConsulAnswer.Json(json => json.WriteStringValue(LeaderAddress)));
 
     private Task<ConsulAnswer> PeersAsync(ConsulRequest request) => Task.FromResult(ConsulAnswer.Json(json =>
     {
@@ -66,13 +66,18 @@ internal sealed class AgentEndpoints(ConsulStore store, Func<IPEndPoint?> dnsAdd
             foreach (var member in state.Root.Members.All)
             {
                 json.WriteStartObject();
-                WriteMember(json, member.Name + suffix, AddressOf(member), member.Id, isRunning: catalog.Node(member.Name)?.IsRunningMember != false);
+                WriteMember(json, member.Name + suffix, AddressOf(member), member.Id, member.IsLearner, IsRunning(member, catalog));
                 json.WriteEndObject();
             }
 
             json.WriteEndArray();
         });
     }
+
+    /// <summary>A member that does not serve Consul's API has no <c>serfHealth</c>, so its connection counts.</summary>
+    private bool IsRunning(ClusterMember member, ServiceCatalog catalog) => catalog.Node(member.Name) is { IsMember: true } node
+        ? node.IsRunningMember
+        : member.Id == store.Node.Status.Self || store.Node.Peers.ConnectedSince(member.Id) is not null;
 
     private async Task<ConsulAnswer> SelfAsync(ConsulRequest request)
     {
@@ -102,19 +107,20 @@ internal sealed class AgentEndpoints(ConsulStore store, Func<IPEndPoint?> dnsAdd
             json.WriteEndObject();
             json.WriteNull("Coord");
             json.WriteStartObject("Member");
-            WriteMember(json, node.Settings.Name, address, status.Self);
+            WriteMember(json, node.Settings.Name, address, status.Self, status.Raft.IsLearner, isRunning: true);
             json.WriteEndObject();
             json.WriteStartObject("Stats");
             json.WriteStartObject("consul");
             json.WriteString("leader", status.Raft.IsLeader ? "true" : "false");
-            json.WriteString("leader_addr", members.Find(new NodeId(status.Raft.Leader)) is { } leader ? AddressOf(leader) : "");
+            json.WriteString("leader_addr", LeaderAddress);
             json.WriteString("server", "true");
             json.WriteEndObject();
             json.WriteStartObject("raft");
             json.WriteString("applied_index", Text(status.AppliedIndex));
             json.WriteString("commit_index", Text(status.CommitIndex));
-            json.WriteString("num_peers", Text((ulong)members.WithoutReplicas.Count(member => member.Id != status.Self)));
-            json.WriteString("state", status.Raft.Role.ToString());
+            json.WriteString("last_contact", status.Raft.IsLeader ? "0" : node.DataAge is { } age ? GoDuration.Format(age) : "never");
+            json.WriteString("num_peers", Text((ulong)members.All.Count(member => !member.IsLearner && member.Id != status.Self)));
+            json.WriteString("state", (status.Raft.Role == Role.PreCandidate ? Role.Candidate : status.Raft.Role).ToString());
             json.WriteString("term", Text(status.Raft.Term));
             json.WriteEndObject();
             json.WriteEndObject();
@@ -145,7 +151,7 @@ internal sealed class AgentEndpoints(ConsulStore store, Func<IPEndPoint?> dnsAdd
     }
 
     /// <summary>Writes the fields of a member.</summary>
-    private void WriteMember(Utf8JsonWriter json, string name, string address, NodeId id, bool isRunning = true)
+    private void WriteMember(Utf8JsonWriter json, string name, string address, NodeId id, bool isLearner, bool isRunning)
     {
         var colon = address.LastIndexOf(':');
         json.WriteString("Name", name);
@@ -156,6 +162,12 @@ internal sealed class AgentEndpoints(ConsulStore store, Func<IPEndPoint?> dnsAdd
         json.WriteString("build", store.Settings.Version + ":");
         json.WriteString("dc", store.Settings.Datacenter);
         json.WriteString("id", MemberNode.IdOf(id));
+        if (isLearner)
+        {
+            json.WriteString("nonvoter", "1");
+            json.WriteString("read_replica", "1");
+        }
+
         json.WriteString("role", "consul");
         json.WriteString("segment", "");
         json.WriteEndObject();

@@ -23,13 +23,15 @@ internal sealed class ConsulApi : IAsyncDisposable
 
     /// <summary>Creates the API. The member need not be running yet.</summary>
     /// <param name="needsCertificates">Whether clients need a certificate.</param>
-    public ConsulApi(ConsulStore store, ConsulOptions options, bool needsCertificates, ILogger log)
+    /// <param name="checkMembers">Returns the health of all members.</param>
+    public ConsulApi(ConsulStore store, ConsulOptions options, bool needsCertificates, Func<Task<MemberHealth[]>> checkMembers, ILogger log)
     {
         (_store, _log) = (store, log);
         _dns = options.DnsAddress is { } dns ? new DnsEndpoints(store, dns, needsCertificates, log) : null;
         IConsulEndpoints[] groups =
         [
             new AgentEndpoints(store, () => _dns?.Address),
+            new OperatorEndpoints(store, checkMembers),
             new KvEndpoints(store),
             new TxnEndpoints(store),
             new SessionEndpoints(store),
@@ -61,7 +63,7 @@ internal sealed class ConsulApi : IAsyncDisposable
         {
             if (await AnswerAsync(http).ConfigureAwait(false) is { } answer)
             {
-                await answer.SendAsync(http, _store.Node.Status.Raft.HasLeader).ConfigureAwait(false);
+                await answer.SendAsync(http, _store.Leader is not null).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
@@ -122,7 +124,7 @@ internal sealed class ConsulApi : IAsyncDisposable
                 return null;
             }
 
-            return target.Path == "/" ? ConsulAnswer.Text(StatusCodes.Status200OK, "Consul Agent") : ConsulAnswer.NotFound;
+            return target.Path == "/" ? ConsulAnswer.Text(StatusCodes.Status200OK, "Consul Agent") : UnsupportedPaths.AnswerTo(target.Path);
         }
 
         if (target.IsQueryBroken)
@@ -150,7 +152,7 @@ internal sealed class ConsulApi : IAsyncDisposable
 
             // Only reads can be refused for lack of memory, because a write has already taken effect.
             var refusal = HttpMethods.IsGet(method) ? CheckSize(request, answer.Content.Length) : null;
-            return refusal?.Answer ?? answer;
+            return refusal?.Answer ?? (request.IsAnsweredLocally ? answer with { LastContact = _store.LastContactOf(request) } : answer);
         }
         catch (ConsulRefusal refused)
         {
@@ -166,6 +168,9 @@ internal sealed class ConsulApi : IAsyncDisposable
             return ConsulRefusal.Of(error).Answer;
         }
     }
+
+    private static bool ReportsHealth(string route) => route == "/v1/agent/checks"
+        || route.StartsWith("/v1/health/", StringComparison.Ordinal) || route.StartsWith("/v1/agent/health/", StringComparison.Ordinal);
 
     private static ConsulRefusal? CheckSize(ConsulRequest request, long responseBytes)
     {
@@ -203,6 +208,11 @@ internal sealed class ConsulApi : IAsyncDisposable
         }
 
         await _store.RequireUserAsync(request).ConfigureAwait(false);
+        if (_store.Node.PublishedState.Current.Alarms.HasCorrupt && ReportsHealth(request.Route))
+        {
+            throw ConsulRefusal.Of(KvError.Corrupt);           // no result can be stored or expire, so a dead service would be reported as passing
+        }
+
         if (request["filter"] is { Length: > 0 })
         {
             request.ParseFilter();                             // a blocking query reports an invalid filter before it waits

@@ -6,12 +6,14 @@ using Kv.Gateway.Logging;
 namespace Kv.Gateway.Consul;
 
 /// <summary>Serves Consul's HTTP API and DNS on listeners of their own.</summary>
-internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions options) : IProtocol
+/// <param name="checkMembers">Returns the health of all members.</param>
+internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions options, Func<Task<MemberHealth[]>> checkMembers) : IProtocol
 {
     private readonly ConsulApi _api = new(
         new ConsulStore(context.Node, () => context.Authenticator, context.Clock, context.Stopping),
         options,
         context.Options.ClientTls.IsMutual,
+        checkMembers,
         context.Log);
 
     /// <inheritdoc/>

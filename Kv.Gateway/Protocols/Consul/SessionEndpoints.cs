@@ -151,7 +151,8 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
     }
 
     private Task<ConsulAnswer> ListAsync(ConsulRequest request, string? node) => store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.Session)], state =>
-        ConsulAnswer.Json(json => Write(json, SessionAccess.List(state).Where(session => node is null || session.Node == node))));
+        ConsulAnswer.Json(json => Write(
+            json, SessionAccess.List(state).Where(session => node is null || session.Node.Equals(node, StringComparison.OrdinalIgnoreCase)))));
 
     private static Session? Find(StoreView state, string id) =>
         Session.ValidateId(id) is { } error ? throw ConsulRefusal.Of(error) : Session.Find(state.Kv, id);

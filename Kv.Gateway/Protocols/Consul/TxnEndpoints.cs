@@ -56,10 +56,11 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         var status = response.Succeeded ? StatusCodes.Status200OK : StatusCodes.Status409Conflict;
         var bytes = response.Succeeded ? response.Results.Sum(static result => result.ResponseBytes) : 0;
         var isRead = !txn.HasWrites;
-        return ConsulAnswer.List(json => Write(json, response, isRead), bytes, status).Rendered(request) with { HasLeaderOnly = isRead };
+        var lastContact = store.LastContactOf(request);
+        return ConsulAnswer.List(json => Write(json, response, isRead, lastContact), bytes, status).Rendered(request) with { HasLeaderOnly = isRead };
     }
 
-    private IEnumerable<long> Write(Utf8JsonWriter json, KvResponse response, bool isRead)
+    private IEnumerable<long> Write(Utf8JsonWriter json, KvResponse response, bool isRead, TimeSpan lastContact)
     {
         json.WriteStartObject();
         if (response.Succeeded)
@@ -87,8 +88,8 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         if (isRead)
         {
             json.WriteNumber("Index", 0);
-            json.WriteNumber("LastContact", 0);
-            json.WriteBoolean("KnownLeader", store.Node.Status.Raft.HasLeader);
+            json.WriteNumber("LastContact", lastContact.Ticks * TimeSpan.NanosecondsPerTick);
+            json.WriteBoolean("KnownLeader", store.Leader is not null);
             json.WriteString("ConsistencyLevel", "");
         }
 

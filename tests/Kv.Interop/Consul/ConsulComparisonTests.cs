@@ -138,6 +138,10 @@ public sealed class ConsulComparisonTests
             + "\"Header\":{\"A\":[\"b\"]},\"TLSSkipVerify\":true,\"Interval\":\"90s\",\"Timeout\":\"1s\"}}}",
         "GET /v1/health/service/go", "GET /v1/catalog/node/go?filter=Service==go", "GET /v1/catalog/node/go?filter=Service==other",
         "GET /v1/catalog/service/go?near=go", "GET /v1/health/service/go?passing=T", "GET /v1/health/service/go?passing=x",
+        "GET /v1/health/service/go?filter=Service.Connect.Native==False",
+        "PUT /v1/catalog/register {\"Node\":\"go\",\"Address\":\"192.0.2.11\","
+            + "\"Check\":{\"Name\":\"well\",\"ServiceID\":\"go\",\"Status\":\"passing\"}}",
+        "GET /v1/health/service/go?filter=Checks.Status!=passing",
     ];
 
     [InteropFact("consul")]

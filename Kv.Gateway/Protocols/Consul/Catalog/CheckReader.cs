@@ -50,7 +50,7 @@ internal static class CheckReader
             : json.TextOrNull("GRPC") is { } grpc ? (CheckDefinition.GrpcType, grpc)
             : (CheckDefinition.TtlType, (string?)null);
         var (interval, ttl) = (Positive(json, "Interval"), Positive(json, "TTL"));
-        var (warnings, failures, output) = (Small(json, "FailuresBeforeWarning"), Small(json, "FailuresBeforeCritical"), json.Number("OutputMaxSize"));
+        var (warnings, failures, output) = (Threshold(json, "FailuresBeforeWarning"), Threshold(json, "FailuresBeforeCritical"), json.Number("OutputMaxSize"));
         var wrong = interval is not null && ttl is not null ? "Interval and TTL cannot both be specified"
             : target is not null && interval is null ? "Interval must be > 0 for Script, HTTP, or TCP checks"
             : target is null && ttl is null ? "TTL must be > 0 for TTL checks"
@@ -71,7 +71,7 @@ internal static class CheckReader
             DeregisterAfter: removal < _minRemoval ? _minRemoval : removal,
             Target: target, Method: json.TextOrNull("Method"), Header: Headers(json), Body: json.TextOrNull("Body"),
             UseTls: json.Flag(type == CheckDefinition.TcpType ? "TCPUseTLS" : "GRPCUseTLS"), SkipVerify: json.Flag("TLSSkipVerify"),
-            SuccessBeforePassing: Small(json, "SuccessBeforePassing"), FailuresBeforeCritical: failures, FailuresBeforeWarning: warnings,
+            SuccessBeforePassing: Threshold(json, "SuccessBeforePassing"), FailuresBeforeCritical: failures, FailuresBeforeWarning: warnings,
             ServerName: json.TextOrNull("TLSServerName"), DisableRedirects: json.Flag("DisableRedirects"),
             MaxOutputBytes: output < CallResult.MaxOutputBytes ? (int)output : 0);
     }
@@ -96,5 +96,5 @@ internal static class CheckReader
 
     private static TimeSpan? Positive(JsonElement json, string name) => json.Duration(name) is { } time && time > TimeSpan.Zero ? time : null;
 
-    private static int Small(JsonElement json, string name) => (int)Math.Clamp(json.Number(name), 0, 1000);
+    private static int Threshold(JsonElement json, string name) => (int)Math.Clamp(json.Number(name), 0, int.MaxValue / 2);     // the counters can pass it
 }

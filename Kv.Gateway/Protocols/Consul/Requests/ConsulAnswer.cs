@@ -68,6 +68,9 @@ internal sealed record ConsulAnswer
     /// <summary>Whether to send the leader headers without an index, as for a read-only transaction.</summary>
     public bool HasLeaderOnly { get; init; }
 
+    /// <summary>The value of <c>X-Consul-LastContact</c>: the age of the data.</summary>
+    public TimeSpan LastContact { get; init; }
+
     /// <summary>A body that is serialized for each client while it reads; null if the body is <see cref="Content"/>.</summary>
     private LongBody? Parts { get; init; }
 
@@ -127,7 +130,7 @@ internal sealed record ConsulAnswer
         if (Index > 0 || HasLeaderOnly)
         {
             response.Headers["X-Consul-KnownLeader"] = hasLeader ? "true" : "false";
-            response.Headers["X-Consul-LastContact"] = "0";
+            response.Headers["X-Consul-LastContact"] = ((long)LastContact.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
             if (Index > 0)
             {
                 response.Headers["X-Consul-Index"] = Index.ToString(CultureInfo.InvariantCulture);

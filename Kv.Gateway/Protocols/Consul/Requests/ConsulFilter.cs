@@ -8,7 +8,7 @@ namespace Kv.Gateway.Consul.Requests;
 ///  Service == "web" and not ("v1" in Tags or Meta.env != prod)
 ///  operators: ==  !=  in  not in  contains  not contains  is empty  is not empty  matches  not matches
 /// </code>
-/// A missing field counts as empty. A path through an array, such as <c>Checks.Status</c>, matches if any element matches.
+/// A missing key of a map counts as empty. A path through an array, such as <c>Checks.Status</c>, matches if any element matches, also with <c>!=</c>.
 /// </remarks>
 internal sealed class ConsulFilter
 {
@@ -17,12 +17,13 @@ internal sealed class ConsulFilter
     private ConsulFilter(Func<JsonElement, bool> test) => _test = test;
 
     /// <summary>Parses an expression for one request, whose <see cref="FilterBudget"/> uses the clock.</summary>
+    /// <param name="fields">The fields that it may name, from <see cref="FilterFields"/>.</param>
     /// <exception cref="ConsulRefusal">The expression is invalid.</exception>
-    public static ConsulFilter Parse(string text, TimeProvider? clock = null)
+    public static ConsulFilter Parse(string text, JsonElement fields, TimeProvider? clock = null)
     {
         try
         {
-            return new ConsulFilter(new FilterParser(text, new FilterBudget(clock ?? TimeProvider.System)).Parse());
+            return new ConsulFilter(new FilterParser(text, fields, new FilterBudget(clock ?? TimeProvider.System)).Parse());
         }
         catch (FormatException wrong)
         {
@@ -83,16 +84,22 @@ internal sealed class ConsulFilter
     /// <param name="path">The segments of the field selector.</param>
     /// <param name="operation">The operator without <c>not</c>: <c>==</c>, <c>contains</c>, <c>is empty</c> or <c>matches</c>.</param>
     /// <param name="value">The operand; empty for <c>is empty</c>.</param>
-    internal static Func<JsonElement, bool> Compare(string[] path, string operation, string value)
+    /// <exception cref="FormatException">The field does not exist, or its type does not allow the comparison.</exception>
+    internal static Func<JsonElement, bool> Compare(JsonElement fields, string[] path, string operation, string value, bool isNegated)
     {
+        var named = FilterField.Find(fields, path);
+        named.CheckOperation(operation);
+        var operand = operation == "==" ? named.Coerce(value) : value;
         Func<JsonElement, bool> test = operation switch
         {
-            "==" => field => TextOf(field) == value,
+            "==" => field => TextOf(field) == operand,
             "contains" => field => Contains(field, value),
             "is empty" => IsEmpty,
             _ => Matching(new GoPattern(value)),
         };
-        return item => Any(item, path, test) ?? operation == "is empty";
+        var ifMissing = (named.DefaultsToZero ? test(named.Zero) : operation == "is empty") != isNegated;
+        Func<JsonElement, bool> holds = isNegated ? field => !test(field) : test;
+        return item => Any(item, path, holds, ifMissing);
     }
 
     /// <summary>Copies the selected items of an array or an object. It parses one item at a time.</summary>
@@ -124,8 +131,8 @@ internal sealed class ConsulFilter
         (isArray ? json.WriteEndArray : (Action)json.WriteEndObject)();
     }
 
-    /// <summary>Tests a field, looking into each element of the arrays on its path. Returns null if the field is missing.</summary>
-    private static bool? Any(JsonElement item, ReadOnlySpan<string> path, Func<JsonElement, bool> test)
+    /// <summary>Tests a field, looking into each element of the arrays on its path.</summary>
+    private static bool Any(JsonElement item, ReadOnlySpan<string> path, Func<JsonElement, bool> test, bool ifMissing)
     {
         if (path.IsEmpty)
         {
@@ -134,16 +141,18 @@ internal sealed class ConsulFilter
 
         if (item.ValueKind == JsonValueKind.Array)
         {
-            bool? found = null;
             foreach (var element in item.EnumerateArray())
             {
-                found = (found ?? false) | (Any(element, path, test) ?? false);
+                if (Any(element, path, test, ifMissing))
+                {
+                    return true;
+                }
             }
 
-            return found;
+            return false;
         }
 
-        return item.ValueKind == JsonValueKind.Object && item.TryGetProperty(path[0], out var field) ? Any(field, path[1..], test) : null;
+        return item.ValueKind == JsonValueKind.Object && item.TryGetProperty(path[0], out var field) ? Any(field, path[1..], test, ifMissing) : ifMissing;
     }
 
     private static string? TextOf(JsonElement field) => field.ValueKind switch

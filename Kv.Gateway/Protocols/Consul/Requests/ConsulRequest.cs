@@ -70,8 +70,14 @@ internal sealed class ConsulRequest
     /// <summary>The maximum wait of a blocking query.</summary>
     public TimeSpan Wait { get; private set; }
 
-    /// <summary>Whether the query may be served from this member's local state.</summary>
+    /// <summary>Whether the query may be served from this member's local state, if that is not older than <see cref="MaxAge"/>.</summary>
     public bool IsStale { get; private set; }
+
+    /// <summary>The parameter <c>max_stale</c>; unlimited without it.</summary>
+    public TimeSpan MaxAge { get; private set; } = TimeSpan.MaxValue;
+
+    /// <summary>Whether the response comes from the local state, which no leader has confirmed.</summary>
+    public bool IsAnsweredLocally { get; set; }
 
     /// <summary>Whether the client asks for a linearizable read. Every read is linearizable unless it is <see cref="IsStale"/>.</summary>
     public bool IsConsistent { get; }
@@ -141,7 +147,8 @@ internal sealed class ConsulRequest
 
     /// <summary>Parses the parameter <c>filter</c> once; null if there is none. This can be costly, so authenticate the caller first.</summary>
     /// <exception cref="ConsulRefusal">The filter is invalid.</exception>
-    public ConsulFilter? ParseFilter() => _filter ??= this["filter"] is { Length: > 0 } filter ? ConsulFilter.Parse(filter, Clock) : null;
+    public ConsulFilter? ParseFilter() =>
+        _filter ??= this["filter"] is { Length: > 0 } filter ? ConsulFilter.Parse(filter, FilterFields.Of(Route), Clock) : null;
 
     /// <summary>Returns this request as a blocking query that waits for an index above the given one.</summary>
     public ConsulRequest BlockingAfter(long index) => new(Http, _target, _routeLength) { Index = index };
@@ -300,7 +307,11 @@ internal sealed class ConsulRequest
             return $"Cannot specify ?{(IsStale || isBounded ? "stale" : "cached")} with ?consistent, conflicting semantics.";
         }
 
-        IsStale &= !isBounded;                                 // a member does not know the age of its state, but a linearizable read meets any bound
+        if (isBounded)
+        {
+            (IsStale, MaxAge) = (true, oldest);
+        }
+
         return null;
     }
 

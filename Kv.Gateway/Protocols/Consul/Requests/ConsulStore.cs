@@ -4,6 +4,7 @@ using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Admission;
 using Kv.Actors.Auth;
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Overload;
@@ -17,6 +18,9 @@ namespace Kv.Gateway.Consul.Requests;
 /// <summary>Connects HTTP requests to the <see cref="ConsulAdapter"/>. It applies the parameters that all endpoints share, such as the token.</summary>
 internal sealed class ConsulStore
 {
+    /// <summary>Go's longest duration, which Consul also reports before its first contact with a leader.</summary>
+    private static readonly TimeSpan _unknownAge = TimeSpan.FromTicks(long.MaxValue / TimeSpan.NanosecondsPerTick);
+
     private readonly StoreClient _client;
     private readonly Func<Authenticator> _authenticator;
     private readonly BlockingQueries<ConsulAnswer> _queries;
@@ -41,6 +45,22 @@ internal sealed class ConsulStore
 
     /// <summary>The clock for all waits and timestamps.</summary>
     public TimeProvider Clock => _client.Clock;
+
+    /// <summary>The leader; null if none is known. A learner holds no elections, so Raft would name its last leader for ever.</summary>
+    public ClusterMember? Leader
+    {
+        get
+        {
+            var raft = Node.Status.Raft;
+            var leader = new NodeId(raft.Leader);
+            return raft is { IsLearner: true, IsLeader: false } && Node.Peers.ConnectedSince(leader) is null ? null : _client.LocalState.Members.Find(leader);
+        }
+    }
+
+    private TimeSpan DataAge => Node.DataAge ?? _unknownAge;
+
+    /// <summary>Returns the age of the data in the response to a request: zero if the leader has confirmed it.</summary>
+    public TimeSpan LastContactOf(ConsulRequest request) => request.IsAnsweredLocally ? DataAge : TimeSpan.Zero;
 
     /// <summary>Returns the client's IP address. A load balancer's <c>X-Forwarded-For</c> is trusted, because no permission depends on the address.</summary>
     public static IPAddress? ClientAddressOf(ConsulRequest request)
@@ -95,8 +115,11 @@ internal sealed class ConsulStore
 
     /// <summary>Authenticates a request and returns the state to serve it from.</summary>
     /// <exception cref="ConsulRefusal">Authentication failed, or there is no leader.</exception>
-    public async ValueTask<StoreView> FindStateAsync(ConsulRequest request) =>
-        (await _client.ReadAsync(CallerOf(request), request.IsStale).ConfigureAwait(false)).OrRefuse();
+    public async ValueTask<StoreView> FindStateAsync(ConsulRequest request)
+    {
+        request.IsAnsweredLocally = AllowsLocalState(request);
+        return (await _client.ReadAsync(CallerOf(request), request.IsAnsweredLocally).ConfigureAwait(false)).OrRefuse();
+    }
 
     /// <summary>Authenticates a request against this member's own state, which may be behind.</summary>
     /// <returns>Null if that fails. <see cref="FindStateAsync"/> then gives the final answer.</returns>
@@ -141,7 +164,16 @@ internal sealed class ConsulStore
         var user = view.User;
         using var watching = view.Root.Tenants.IsEmpty ? null : _client.Tenants.Clients.Track(() => new ClientUsage(user, Watchers: 1));
         var query = new BlockingQuery<ConsulAnswer>(request.Identity, ranges, state => VisibleIndex.Of(ranges, state), request.Index, request.Wait, Wake);
-        return (await _queries.RunAsync(CallerOf(request), view, query).ConfigureAwait(false)).OrRefuse();
+        var waited = (await _queries.RunAsync(CallerOf(request), view, query).ConfigureAwait(false)).OrRefuse();
+        if (waited.Index > request.Index || AllowsLocalState(request) || _client.Stopping.IsCancellationRequested)
+        {
+            return waited;
+        }
+
+        // A member that was cut off during the wait has seen no change either, so only the leader can confirm that there was none.
+        var confirmed = await FindStateAsync(request).ConfigureAwait(false);
+        var confirmedIndex = VisibleIndex.Of(ranges, confirmed);
+        return confirmedIndex == waited.Index ? waited : Wake(confirmed, confirmedIndex);
 
         ConsulAnswer Respond(StoreView state, long index) => read(state).Rendered(request) with { Index = index };
 
@@ -205,6 +237,10 @@ internal sealed class ConsulStore
 
         return found;
     }
+
+    /// <summary>A write ignores <c>stale</c>, or it might report a session or a check as unknown. Transactions ask only if they do not write.</summary>
+    private bool AllowsLocalState(ConsulRequest request) =>
+        request.IsStale && (!HttpMethods.IsPut(request.Method) || request.Route == "/v1/txn") && DataAge <= request.MaxAge;
 
     private Requester RequesterOf(ConsulRequest request, StoreView view) => _client.RequesterOf(CallerOf(request)) with { User = view.User };
 

@@ -11,7 +11,7 @@ namespace Kv.Gateway.Consul.Requests;
 ///  field    word { "." word | "[" "text" "]" } | "/json/pointer"
 ///  value    word | number | "text" | `text`
 /// </code></remarks>
-internal sealed class FilterParser(string text, FilterBudget budget)
+internal sealed class FilterParser(string text, JsonElement fields, FilterBudget budget)
 {
     /// <summary>Limit of nested parentheses and negations, which protects the stack.</summary>
     private const int MaxDepth = 100;
@@ -101,7 +101,7 @@ internal sealed class FilterParser(string text, FilterBudget budget)
         if (TryWord("is"))
         {
             var isNot = TryWord("not");
-            return TryWord("empty") ? Negated(Compare(path, "is empty", ""), isNot) : throw Unexpected();
+            return TryWord("empty") ? Compare(path, "is empty", "", isNot) : throw Unexpected();
         }
 
         if (TrySign("=="))
@@ -111,30 +111,30 @@ internal sealed class FilterParser(string text, FilterBudget budget)
 
         if (TrySign("!="))
         {
-            return Negated(Compare(path, "==", Value()));
+            return Compare(path, "==", Value(), isNegated: true);
         }
 
         var isNegated = TryWord("not");
         if (isNegated && TryWord("in"))
         {
-            return Negated(Compare(Field(), "contains", first));
+            return Compare(Field(), "contains", first, isNegated: true);
         }
 
-        return TryWord("contains") ? Negated(Compare(path, "contains", Value()), isNegated)
-            : TryWord("matches") ? Negated(Compare(path, "matches", Pattern()), isNegated)
+        return TryWord("contains") ? Compare(path, "contains", Value(), isNegated)
+            : TryWord("matches") ? Compare(path, "matches", Pattern(), isNegated)
             : throw Unexpected();
     }
 
-    private static Func<JsonElement, bool> Negated(Func<JsonElement, bool> test, bool isNegated = true) => isNegated ? item => !test(item) : test;
+    private static Func<JsonElement, bool> Negated(Func<JsonElement, bool> test) => item => !test(item);
 
     /// <summary>Splits a JSON pointer (RFC 6901). Any other text names one field.</summary>
     private static string[] PathOf(string quoted) => !quoted.StartsWith('/') ? [quoted]
         : [.. quoted[1..].Split('/').Select(static part => part.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal))];
 
     /// <summary>Creates the predicate of a comparison. Its compilation and each evaluation count towards the budget.</summary>
-    private Func<JsonElement, bool> Compare(string[] path, string operation, string value)
+    private Func<JsonElement, bool> Compare(string[] path, string operation, string value, bool isNegated = false)
     {
-        var test = budget.Spend(operand => ConsulFilter.Compare(path, operation, operand), value);
+        var test = budget.Spend(operand => ConsulFilter.Compare(fields, path, operation, operand, isNegated), value);
         return item => budget.Spend(test, item);
     }
 
@@ -202,16 +202,21 @@ internal sealed class FilterParser(string text, FilterBudget budget)
         var (quote, value) = (text[_at++], new StringBuilder());
         for (; _at < text.Length && text[_at] != quote; _at++)
         {
-            if (text[_at] == '\\' && quote == '"' && _at + 1 < text.Length)
-            {
-                _at++;
-            }
-
-            value.Append(text[_at]);
+            var isEscape = text[_at] == '\\' && quote == '"' && _at + 1 < text.Length;
+            value.Append(isEscape ? Unescape(text[++_at]) : text[_at]);
         }
 
         return _at++ < text.Length ? value.ToString() : throw new FormatException("Unterminated string literal");
     }
+
+    private static char Unescape(char letter) => letter switch
+    {
+        '\\' or '"' => letter,
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
+        _ => throw new FormatException($"invalid escape \\{letter} in a string: write a regular expression between backticks"),
+    };
 
     private string Word()
     {

@@ -182,6 +182,8 @@ internal static class AccessTable
     [
         new("/v1/status/leader", Anyone),
         new("/v1/status/peers", Users),
+        new("/v1/operator/raft/configuration", Users),
+        new("/v1/operator/autopilot/health", Users),
         new("/v1/agent/self", Users),
         new("/v1/agent/members", Users),
         new("/v1/agent/services", Users, Shows: true),

@@ -78,6 +78,35 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
     }
 
     [Fact]
+    public async Task The_operator_s_lists_have_the_members()
+    {
+        var id = (string)JsonNode.Parse(await node.Consul.GetStringAsync("/v1/agent/self"))!["Config"]!["NodeID"]!;
+        var peer = JsonNode.Parse(await node.Consul.GetStringAsync("/v1/operator/raft/configuration"))!["Servers"]!.AsArray().Single()!;
+        var health = JsonNode.Parse(await node.Consul.GetStringAsync("/v1/operator/autopilot/health"))!;
+        var server = health["Servers"]!.AsArray().Single()!;
+
+        Assert.Equal((id, "default", true, true), ((string)peer["ID"]!, (string)peer["Node"]!, (bool)peer["Leader"]!, (bool)peer["Voter"]!));
+        Assert.Equal(await node.Consul.GetStringAsync("/v1/status/leader"), peer["Address"]!.ToJsonString());
+        Assert.Equal((true, 0), ((bool)health["Healthy"]!, (int)health["FailureTolerance"]!));
+        Assert.Equal(("alive", "0s", node.Node.Status.Raft.Term), ((string)server["SerfStatus"]!, (string)server["LastContact"]!, (ulong)server["LastTerm"]!));
+    }
+
+    [Theory]
+    [InlineData("GET", "/v1/snapshot", "etcdctl snapshot save")]
+    [InlineData("GET", "/v1/agent/metrics?format=prometheus", "/metrics on the client port")]
+    [InlineData("DELETE", "/v1/operator/raft/peer?id=1", "etcdctl member remove")]
+    [InlineData("GET", "/v1/operator/autopilot/state", "kvactors status")]
+    [InlineData("GET", "/v1/acl/token/self", "etcdctl user")]
+    [InlineData("GET", "/ui/", "on the client port")]
+    public async Task A_path_that_only_consul_has_names_its_replacement(string method, string path, string replacement)
+    {
+        using var request = new HttpRequestMessage(new HttpMethod(method), path);
+        using var response = await node.Consul.SendAsync(request);
+        Assert.Equal(404, (int)response.StatusCode);
+        Assert.Contains(replacement, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Etcds_port_serves_none_of_it() => Assert.Equal(404, (await node.GetAsync("/v1/agent/self")).Http);
 
     /// <summary>A change of another key neither wakes the query nor causes a read.</summary>

@@ -89,6 +89,70 @@ public sealed class CurrentClientsTests(ConsulApiTests.Host node) : IClassFixtur
         Task<JsonNode> FilterAsync(string path, string filter) => GetAsync($"{path}?filter={Uri.EscapeDataString(filter)}");
     }
 
+    /// <summary>Each list has an item with all optional fields, so a field that a filter could not name is found.</summary>
+    [Theory]
+    [InlineData("agent/members")]
+    [InlineData("agent/services")]
+    [InlineData("agent/checks")]
+    [InlineData("catalog/nodes")]
+    [InlineData("catalog/service/full")]
+    [InlineData("catalog/node/full")]
+    [InlineData("catalog/node-services/full")]
+    [InlineData("health/service/full")]
+    [InlineData("health/checks/full")]
+    [InlineData("health/node/full")]
+    [InlineData("health/state/any")]
+    public async Task A_filter_may_name_each_field_of_a_list_and_no_other(string path)
+    {
+        const string optional = """
+            "Tags": ["t"], "Meta": {"k": "v"}, "Address": "192.0.2.9", "TaggedAddresses": {"lan": {"Address": "192.0.2.9", "Port": 1}},
+            "SocketPath": "/s", "Locality": {"Region": "r"}, "Ports": [{"Name": "a", "Port": 1, "Default": true}]
+            """;
+        await PutAsync(Service, $$"""{"Name": "full", "Check": {"TTL": "1h"}, {{optional}} }""");
+        await PutAsync(Catalog, $$"""
+            {"Node": "full", "Address": "192.0.2.9", "NodeMeta": {"k": "v"}, "TaggedAddresses": {"lan": "192.0.2.9"}, "Locality": {"Zone": "z"},
+             "Service": {"Service": "full", {{optional}} },
+             "Check": {"Name": "c", "ServiceID": "full", "Definition": {"HTTP": "http://127.0.0.1:1/", "Header": {"A": ["b"]}, "Interval": "1s"} } }
+            """);
+        var list = await GetAsync(path);
+        list = path.StartsWith("catalog/node", StringComparison.Ordinal) && list is JsonObject ? list["Services"]! : list;
+        IEnumerable<JsonNode?> items = list is JsonObject byId ? byId.Select(static pair => pair.Value) : list.AsArray();
+        var filters = items.SelectMany(static item => ComparisonsOf(item, "")).Distinct().ToList();
+
+        Assert.NotEmpty(filters);
+        foreach (var filter in filters)
+        {
+            var answer = await SendAsync("GET", $"{path}?filter={Uri.EscapeDataString(filter)}", "");
+            Assert.True(answer.Status == 200, $"{filter}: {answer}");
+        }
+
+        Assert.Equal(
+            (500, "Failed to create boolean expression evaluator: Selector \"Typo\" is not valid"), await SendAsync("GET", $"{path}?filter=Typo!=x", ""));
+
+        static IEnumerable<string> ComparisonsOf(JsonNode? json, string pointer) => json switch
+        {
+            JsonObject fields => fields.Where(static pair => pair.Key is not ("CreateIndex" or "ModifyIndex"))
+                .SelectMany(pair => ComparisonsOf(pair.Value, $"{pointer}/{pair.Key}")),
+            JsonArray { Count: > 0 } elements when elements[0] is JsonObject => ComparisonsOf(elements[0], pointer),
+            JsonValue => [$"\"{pointer}\" == 1"],
+            _ => [$"\"{pointer}\" is empty"],
+        };
+    }
+
+    [Theory]
+    [InlineData("catalog/services")]
+    [InlineData("catalog/connect/a")]
+    [InlineData("health/connect/a")]
+    public async Task A_filter_is_checked_even_if_the_response_has_none_of_its_fields(string path) =>
+        Assert.Contains("Selector \"Typo\" is not valid", (await SendAsync("GET", $"{path}?filter=Typo!=x", "")).Body, StringComparison.Ordinal);
+
+    [Fact]
+    public async Task The_sessions_of_a_node_are_found_in_any_case()
+    {
+        var id = (string)JsonNode.Parse(await PutAsync("session/create", "{}"))!["ID"]!;
+        Assert.Contains((await GetAsync("session/node/DEFAULT")).AsArray(), session => (string)session!["ID"]! == id);
+    }
+
     [Fact]
     public async Task A_query_with_the_current_hash_waits_for_a_change()
     {
