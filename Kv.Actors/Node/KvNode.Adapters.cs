@@ -1,6 +1,5 @@
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
-using Kv.Actors.Protos.Internal;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 
@@ -16,10 +15,6 @@ public sealed partial class KvNode
         { IsReplica: true } => Replica.Lag,
         _ => Status.LeaderContact.Reached(Status.AppliedIndex) is { } contact ? MonotonicTime.Now(_setup.Shared.Clock).Since(contact) : null,
     };
-
-    /// <summary>Replicates a request of the member itself, which needs no permissions.</summary>
-    internal Task<Outcome<TResponse>> ProposeOwnAsync<TResponse>(InternalRaftRequest request)
-        where TResponse : class => _setup.Proposer.ProposeOwnAsync<TResponse>(request);
 
     /// <summary>Renews leases with one call to the leader.</summary>
     internal Task<Outcome<RenewedBatch>> RenewLeasesAsync(IReadOnlyList<LeaseId> leases) => LeaseBatches.KeepAliveAsync(_setup, Actors, leases);

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Kv.Actors.Admission;
 using Kv.Actors.AkkaCluster;
 using Kv.Actors.Auth;
+using Kv.Actors.AutoCompaction;
 using Kv.Actors.Backup;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.ContinuousBackup;
@@ -21,6 +22,7 @@ using Kv.Actors.Repair;
 using Kv.Actors.Replicas;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
+using Kv.Actors.Retention;
 using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
@@ -70,7 +72,9 @@ public sealed partial class KvNode : IAsyncDisposable
         _integrity = new IntegrityFeature(_parts);
         _extensions = new ExtensionHost(_parts, Gate, plan.Extensions, areInCluster: plan.Cluster is not null);
         AkkaCluster = new AkkaClusterFeature(_parts, plan.Cluster, _extensions, Attach);
-        Tenants = new TenantFeature(_parts, Gate);
+        var claims = new HistoryClaims(setup.Settings.Retention, setup.Settings.Tenants.MaxClaim);
+        AutoCompaction = new AutoCompactionFeature(_parts, claims);
+        Tenants = new TenantFeature(_parts, Gate, claims);
         Replica = new ReplicaFeature(_parts, _stopping.Token);
         _features =
         [
@@ -80,6 +84,7 @@ public sealed partial class KvNode : IAsyncDisposable
             Backup,
             _integrity,
             new LineageFeature(_parts),
+            AutoCompaction,
             Tenants,
             new EventStoreFeature(_parts, _extensions.Services),
             _extensions,
@@ -159,6 +164,8 @@ public sealed partial class KvNode : IAsyncDisposable
     internal RequestGate Gate { get; }
 
     internal TenantFeature Tenants { get; }
+
+    internal AutoCompactionFeature AutoCompaction { get; }
 
     internal NodeActors Actors => _parts.Actors;
 

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using Kv.Actors.AkkaCluster;
 using Kv.Actors.Apply;
-using Kv.Actors.AutoCompaction;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Lease;
 using Kv.Actors.Membership;
@@ -204,12 +203,6 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             var (published, metrics) = (setup.Member.PublishedState, setup.Shared.Metrics);
             var known = Known;
             Context.ActorOf(ActorProps.Of(() => new ExtensionRemotingActor(published, known, metrics)), "cluster");
-        }
-
-        if (settings.AutoCompactionPeriod > TimeSpan.Zero || settings.AutoCompactionRevisions > 0)
-        {
-            var (proposer, status, published) = (setup.Proposer, setup.Member.Status, setup.Member.PublishedState);
-            Context.ActorOf(ActorProps.Of(() => new AutoCompactActor(settings, proposer, status, published, clock)), "auto-compact");
         }
 
         return new NodeActors(raft, store, lessor, hub, peers);

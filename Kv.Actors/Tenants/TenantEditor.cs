@@ -71,8 +71,6 @@ internal sealed class TenantEditor(RunningCore node, RequestGate gate, TenantPee
     private IEnumerable<string> WarningsOf(string name)
     {
         var root = node.Setup.Member.PublishedState.Current;
-        var settings = node.Setup.Settings;
-        var hasRetention = settings.AutoCompactionPeriod > TimeSpan.Zero || settings.AutoCompactionRevisions > 0;
-        return root.Tenants.Find(name) is { } tenant ? TenantWarnings.Of(root, tenant, settings.QuotaBytes, hasRetention) : [];
+        return root.Tenants.Find(name) is { } tenant ? TenantWarnings.Of(root, tenant, node.Setup.Settings.QuotaBytes) : [];
     }
 }

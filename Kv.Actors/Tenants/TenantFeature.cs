@@ -1,6 +1,7 @@
 using Kv.Actors.Admission;
 using Kv.Actors.Messaging;
 using Kv.Actors.Requests;
+using Kv.Actors.Retention;
 using Kv.Actors.Tenants.Admission;
 
 namespace Kv.Actors.Tenants;
@@ -13,12 +14,12 @@ internal sealed class TenantFeature : NodeFeature
     private readonly TenantPeers _peers;
     private bool _isStopping;
 
-    public TenantFeature(RunningCore node, RequestGate gate)
+    public TenantFeature(RunningCore node, RequestGate gate, HistoryClaims claims)
     {
         _node = node;
         _peers = new TenantPeers(node);
         Scheduler = gate.Scheduler;
-        History = new TenantHistory(node, gate.Quotas);
+        History = new TenantHistory(node, gate.Quotas, claims);
         Reports = new TenantReports(node, gate, Clients, History, _peers);
         Editor = new TenantEditor(node, gate, _peers);
     }

@@ -1,9 +1,9 @@
 using Kv.Actors.Admission;
 using Kv.Actors.Metrics;
 using Kv.Actors.Requests;
+using Kv.Actors.Retention;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
-using Kv.Actors.Tenants.Claims;
 using Kv.Actors.Tenants.Definitions;
 using Kv.Actors.Tenants.Records;
 

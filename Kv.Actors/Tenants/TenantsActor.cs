@@ -5,29 +5,27 @@ using Kv.Actors.Tenants.Claims;
 
 namespace Kv.Actors.Tenants;
 
-/// <summary>Runs the periodic work for tenants: tells the peers which are active, compacts to the oldest claim, and reports those that are full.</summary>
+/// <summary>Runs the periodic work for tenants: tells the peers which are active, and reports those that are full.</summary>
 internal sealed class TenantsActor : HandlerActor, IWithTimers
 {
-    private static readonly TimeSpan _activityInterval = TimeSpan.FromMilliseconds(250), _historyInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _activityInterval = TimeSpan.FromMilliseconds(250), _fullInterval = TimeSpan.FromSeconds(1);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly TenantHistory _history;
     private HashSet<(string Tenant, string? Claimant)> _logged = [];
 
     public TenantsActor(Action shareActivity, TenantHistory history)
     {
-        _history = history;
         Receive<ActivityDue>(_ => shareActivity());
-        Receive<HistoryDue>(_ => history.MaintainAsync().PipeTo(Self, success: static full => new Maintained(full)));
-        Receive<Maintained>(done =>
+        Receive<SearchDue>(_ => history.FindFullAsync().PipeTo(Self, success: static full => new Found(full)));
+        Receive<Found>(done =>
         {
             LogNew(done.Full);
-            ScheduleHistory();
+            ScheduleSearch();
         });
         Receive<Status.Failure>(failed =>
         {
             _log.Error(failed.Cause, "the maintenance of tenants has failed and will be retried: {0}", failed.Cause.Message);
-            ScheduleHistory();
+            ScheduleSearch();
         });
     }
 
@@ -39,14 +37,10 @@ internal sealed class TenantsActor : HandlerActor, IWithTimers
     {
         base.PreStart();
         Timers.StartPeriodicTimer(nameof(ActivityDue), new ActivityDue(), _activityInterval);
-        Self.Tell(new HistoryDue());
+        Self.Tell(new SearchDue());
     }
 
-    private void ScheduleHistory()
-    {
-        var interval = _history.MemoryInterval < _historyInterval ? _history.MemoryInterval : _historyInterval;
-        Timers.StartSingleTimer(nameof(HistoryDue), new HistoryDue(), interval);
-    }
+    private void ScheduleSearch() => Timers.StartSingleTimer(nameof(SearchDue), new SearchDue(), _fullInterval);
 
     private void LogNew(IReadOnlyList<FullTenant> full)
     {
@@ -67,7 +61,7 @@ internal sealed class TenantsActor : HandlerActor, IWithTimers
 
     private sealed record ActivityDue;
 
-    private sealed record HistoryDue;
+    private sealed record SearchDue;
 
-    private sealed record Maintained(IReadOnlyList<FullTenant> Full);
+    private sealed record Found(IReadOnlyList<FullTenant> Full);
 }

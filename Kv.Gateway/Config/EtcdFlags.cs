@@ -250,7 +250,9 @@ public static class EtcdFlags
                 + "periodic (time) or revision.") with { Choices = ["periodic", "revision"] },
             Yes(
                 "auto-compaction-retention", Text, Compaction, "kv.compaction.auto-retention",
-                "How much history auto-compaction keeps: hours, a duration such as 30m, or a number of revisions. 0 turns it off."),
+                "How much history is kept: hours, a duration such as 30m, or a number of revisions. 0 keeps all, and auto up to 24h as room allows."),
+            Yes("auto-compaction-default", Choice, Compaction, "kv.compaction.auto-default", "The retention if neither it nor the mode is set.")
+                with { Choices = ["none", "auto"] },
             compactionBatch,
             compactionSleep,
 

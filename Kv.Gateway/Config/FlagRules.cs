@@ -233,7 +233,7 @@ internal static class FlagRules
     {
         (retention, revisions) = (TimeSpan.Zero, 0);
         var text = flags.Text("auto-compaction-retention");
-        if (text.Length == 0)
+        if (text.Length == 0 || HasAutoRetention(flags))
         {
             return null;
         }
@@ -256,6 +256,13 @@ internal static class FlagRules
             ? null
             : $"error parsing CompactionRetention: \"{text}\" is neither hours nor a duration";
     }
+
+    /// <summary>Whether the retention is <c>auto</c>. A package's default yields to a mode or a retention from any source.</summary>
+    public static bool HasAutoRetention(FlagValues flags) => flags.Text("auto-compaction-retention") switch
+    {
+        "" => flags.Text("auto-compaction-default") == "auto" && !flags.Given.ContainsKey("auto-compaction-mode"),
+        var text => text == "auto" && flags.Text("auto-compaction-mode") != "revision",
+    };
 
     /// <summary>Reads the log rotation settings; null when rotation is off.</summary>
     public static string? ReadRotation(FlagValues flags, out LogRotation? rotation)

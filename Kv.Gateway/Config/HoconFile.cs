@@ -13,6 +13,9 @@ public static class HoconFile
     /// <summary>The top-level sections that the service reads.</summary>
     private static readonly string[] _sections = ["kv", "kv-nodes", "akka"];
 
+    /// <summary>The keys under <c>kv</c> that earlier releases had. A file with one of them must not keep an updated member from starting.</summary>
+    private static readonly string[] _removed = [Own + "compaction.early", Own + "zookeeper.max-history-bytes"];
+
     /// <summary>All valid keys under <c>kv</c>: this service's, and those that Akka.Persistence reads for a plugin.</summary>
     private static readonly Lazy<HashSet<string>> _known = new(static () =>
     {
@@ -70,6 +73,8 @@ public static class HoconFile
     {
         var keys = Keys(HoconText.Parse(text)).Where(static key => key.Length > 0).ToList();
         var warnings = MisplacedKeys(keys, text).ToList();
+        const string Removed = "ignoring a setting that no longer exists; kv.compaction.auto-retention alone decides how much history is kept";
+        warnings.AddRange(keys.Intersect(_removed).Select(static key => new ConfigWarning(Removed, "key", key)));
         var hasSettings = keys.Exists(static key => _sections.Contains(key.Split('.')[0]));
         var hasForeignKeys = keys.Exists(static key => Misplaced(key) is null);
         if (!hasSettings && hasForeignKeys)
@@ -138,7 +143,7 @@ public static class HoconFile
     }
 
     /// <summary>Whether a key is valid. Those of a dispatcher are Akka's and depend on its type, so they are not checked.</summary>
-    private static bool IsKnown(string key) => _known.Value.Contains(key) || key.Contains("dispatcher.", StringComparison.Ordinal);
+    private static bool IsKnown(string key) => _known.Value.Contains(key) || _removed.Contains(key) || key.Contains("dispatcher.", StringComparison.Ordinal);
 
     private static bool IsOfFlag(string key) => EtcdFlags.All.Any(flag => flag.HoconKey == key);
 

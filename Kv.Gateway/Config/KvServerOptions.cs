@@ -117,6 +117,9 @@ public sealed record KvServerOptions
     /// <summary>Number of revisions that are kept; zero when off, or in the other mode.</summary>
     public required long AutoCompactionRevisions { get; init; }
 
+    /// <summary>Whether the retention is <c>auto</c>; the two above are then zero.</summary>
+    internal bool HasAutoRetention { get; init; }
+
     /// <summary>Largest request in bytes.</summary>
     public required int MaxRequestBytes { get; init; }
 

@@ -61,6 +61,7 @@ internal static class OptionsBuilder
             AutoCompactionMode = flags.Text("auto-compaction-mode") == "revision" ? AutoCompactionMode.Revision : AutoCompactionMode.Periodic,
             AutoCompactionRetention = retention,
             AutoCompactionRevisions = revisions,
+            HasAutoRetention = FlagRules.HasAutoRetention(flags),
             MaxRequestBytes = (int)flags.Number("max-request-bytes"),
             MaxTxnOps = (int)Math.Min(int.MaxValue, flags.Number("max-txn-ops")),
             MaxConcurrentStreams = (uint)flags.Number("max-concurrent-streams"),
@@ -122,12 +123,19 @@ internal static class OptionsBuilder
             "initial-cluster" => InitialCluster.Text(cluster),
             "snapshot-catchup-entries" => Math.Clamp(flags.Number("snapshot-catchup-entries"), 1, int.MaxValue).ToString(CultureInfo.InvariantCulture),
             "listen-peer-urls" or "initial-advertise-peer-urls" => string.Join(',', flags.Urls(flag.Name)),
-            // HOCON cannot parse 1h30m.
-            "auto-compaction-retention" => flags.Text("auto-compaction-mode") == "revision" ? $"{revisions}" : $"{(long)retention.TotalMilliseconds}ms",
+            "auto-compaction-retention" => RetentionText(flags, retention, revisions),
+            "auto-compaction-default" => FlagRules.HasAutoRetention(flags) ? "auto" : "none",
             _ when _gatesOfFlags.TryGetValue(flag.Name, out var gate) => FeatureGates.IsOpen(GatesOf(flags), gate) ? "true" : "false",
             _ => flags.Text(flag.Name),
         }) + (FeatureGates.IsOpen(flags.Text("feature-gates"), "SetMemberLocalAddr") ? "kv.peer.connect-from-advertised = true\n" : "");
     }
+
+    private static string RetentionText(FlagValues flags, TimeSpan retention, long revisions) => flags.Text("auto-compaction-retention") switch
+    {
+        ("" or "auto") and var word => word,
+        _ when flags.Text("auto-compaction-mode") == "revision" => $"{revisions}",
+        _ => $"{(long)retention.TotalMilliseconds}ms",         // HOCON cannot parse 1h30m
+    };
 
     /// <summary>
     /// Warns about certificates set for URLs that are not https (in etcd's words), and about a CA shared by clients and members, which lets clients connect as

@@ -31,7 +31,7 @@ internal static class SettingConflicts
         if (options.ZooKeeper is { } zooKeeper)
         {
             var hasCertificates = options.ClientTls.IsMutual && zooKeeper.ListenUrls.Any(static url => url.IsTls);
-            conflicts.AddRange(OfZooKeeperSizes(settings, options.QuotaBytes));
+            conflicts.AddRange(OfZooKeeperSizes(settings));
             conflicts.AddRange(OfZooKeeperLogins(settings, changed, hasCertificates));
         }
 
@@ -87,17 +87,12 @@ internal static class SettingConflicts
         }
     }
 
-    private static IEnumerable<string> OfZooKeeperSizes(GivenSettings settings, long quotaBytes)
+    private static IEnumerable<string> OfZooKeeperSizes(GivenSettings settings)
     {
         var clientMemory = settings.File.Bytes("kv.limits.response-bytes");
         if (clientMemory > 0 && settings.File.Bytes("kv.zookeeper.max-request-bytes") > clientMemory)
         {
             yield return "kv.zookeeper.max-request-bytes exceeds kv.limits.response-bytes, which must hold a request while it arrives";
-        }
-
-        if (settings.File.Bytes("kv.zookeeper.max-history-bytes") > quotaBytes / 4)
-        {
-            yield return "kv.zookeeper.max-history-bytes is lowered to a quarter of --quota-backend-bytes";
         }
     }
 

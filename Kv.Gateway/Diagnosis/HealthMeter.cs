@@ -2,6 +2,7 @@ using System.Net;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Kv.Actors.Overload;
+using Kv.Actors.Retention;
 using Kv.Actors.Settings;
 using Kv.Gateway.Config;
 using Kv.Gateway.Diagnosis.Findings;
@@ -94,6 +95,7 @@ internal sealed class HealthMeter
         health.IsFileDenied = _missingFile.Last?.IsDenied == true;
         health.LateTickSeconds = node.Status.TickDelays.LateSeconds(MonotonicTime.Now(_context.Clock));
         health.Extensions.Add(node.ExtensionServices.Problems.Select(FiguresOf));
+        health.History = HistoryMeter.Measure(_context);
         health.LostValuesEnd = node.LostValuesEnd;
         health.HasDamagedKey = node.HasDamagedKey;
         health.WriteOverload = FiguresOf(node.Gate.WriteOverload);
@@ -191,9 +193,11 @@ internal sealed class HealthMeter
 
         // The time of a compaction before the start is unknown, so it counts from the start.
         var hasCompacted = _series.IncreaseOf("compacted", node.PublishedState.Current.Kv.CompactRevision, TimeSpan.FromHours(1)) > 0;
+        var retention = node.Settings.Retention;
+        var isAuto = retention.KindIn(node.PublishedState.Current) == RetentionKind.Auto;
         var health = new HealthFigures
         {
-            IsCompacted = hasCompacted || node.Settings.AutoCompactionPeriod > TimeSpan.Zero || node.Settings.AutoCompactionRevisions > 0,
+            IsCompacted = hasCompacted || isAuto || retention.Period > TimeSpan.Zero || retention.Revisions > 0,
             LacksLeader = _series.LowestOf("no leader", node.Status.Raft.HasLeader ? 0 : 1, MetricsHistory.Interval) > 0,
             Pauses = (int)_series.IncreaseOf("pauses", node.Status.TickDelays.Pauses, _silencePeriod),
             EntriesPerSecond = _series.IncreaseOf("applied", node.Status.AppliedIndex, MetricsHistory.Interval) / MetricsHistory.Interval.TotalSeconds,

@@ -21,6 +21,9 @@ internal sealed record StatusReport(
     /// <summary>Null from releases up to 0.4.0.</summary>
     public IReadOnlyList<BrokenLink>? BrokenLinks { get; init; }
 
+    /// <summary>Null without a leader, and from releases up to 0.5.0.</summary>
+    public HistoryRow? History { get; init; }
+
     public static StatusReport Of(string cluster, NodeId self, ClusterFacts facts, IReadOnlyList<Finding> findings, bool isComplete)
     {
         var members = facts.Members.Select(member => RowOf(facts, member, findings));
@@ -28,6 +31,7 @@ internal sealed record StatusReport(
         return new StatusReport(cluster, facts.Find(self.Value)?.Name ?? $"{self}", facts.Revision, isComplete, [.. members], [.. limits], findings)
         {
             BrokenLinks = [.. facts.Links.Select(link => isComplete ? link : link with { Error = null, Exit = null })],
+            History = facts.History is { } history ? new HistoryRow(history.Retention, history.OldestRevision, history.Seconds) : null,
         };
     }
 
@@ -82,6 +86,9 @@ internal sealed record StatusReport(
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public MemberBundle? Bundle { get; init; }
     }
+
+    /// <summary>The leader's retention, and the history that is left. It has at least the given seconds.</summary>
+    internal sealed record HistoryRow(string Retention, long OldestRevision, long Seconds);
 
     /// <summary>A limit, on the member that has used the largest share of it.</summary>
     internal sealed record LimitRow(string Name, string Member, long Used, long Size);

@@ -34,8 +34,8 @@ public static partial class Log
         ("initial-cluster-token", options.InitialClusterToken), ("quota-backend-bytes", options.QuotaBytes),
         ("max-request-bytes", options.MaxRequestBytes), ("max-txn-ops", options.MaxTxnOps), ("pre-vote", options.PreVote),
         ("auto-compaction-mode", options.AutoCompactionMode == AutoCompactionMode.Periodic ? "periodic" : "revision"),
-        ("auto-compaction-retention",
-            options.AutoCompactionMode == AutoCompactionMode.Periodic ? options.AutoCompactionRetention : options.AutoCompactionRevisions),
+        ("auto-compaction-retention", options.HasAutoRetention ? "auto"
+            : options.AutoCompactionMode == AutoCompactionMode.Periodic ? options.AutoCompactionRetention : options.AutoCompactionRevisions),
         ("given", options.Given.Select(g => $"{g.Key}={g.Value}"))]);
 
     /// <summary>Logs a problem in the configuration.</summary>

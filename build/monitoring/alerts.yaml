@@ -97,6 +97,13 @@ groups:
         annotations:
           summary: "Keys use {{ $value | humanizePercentage }} of their memory on {{ $labels.instance }}"
           description: "At 100 % the cluster rejects writes. See \"When the keys do not fit\" in docs/operating/memory.md."
+      - alert: KvRetentionDoesNotFit
+        expr: kvactors_retention_does_not_fit > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The history that {{ $labels.instance }} has promised is filling the store"
+          description: "Writes stop before the retention is shortened. See \"A retention is a promise\" in docs/operating/history.md."
       - alert: KvAlarm
         expr: etcd_debugging_server_alarms == 1
         labels: { severity: critical }

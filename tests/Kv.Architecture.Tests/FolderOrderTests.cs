@@ -35,6 +35,7 @@ public sealed class FolderOrderTests
             ["Store/ZooKeeperTree"],
             ["Store/Apply"],
             ["Store/Checkpoints", "Tenants/Admission", "Tenants/Definitions"],
+            ["Store/Retention"],
             ["Tenants/Claims"],
             ["Consensus"],
             ["Store", "Consensus/Peers"],

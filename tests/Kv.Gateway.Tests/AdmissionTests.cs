@@ -132,7 +132,7 @@ public sealed class AdmissionTests
     [Fact]
     public async Task A_tenant_that_deletes_all_its_keys_at_its_share_does_not_stop_the_others()
     {
-        await using var host = await StartAsync("kv.store.key-memory-bytes = 10000");
+        await using var host = await StartAsync("kv.store.key-memory-bytes = 10000, kv.compaction.auto-retention = 0");
         await host.AddTenantAsync();
         var result = Done;
         while (result == Done)

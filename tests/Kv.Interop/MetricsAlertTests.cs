@@ -116,6 +116,19 @@ public sealed partial class MetricsAlertTests : IDisposable
         await server.LogHasAsync("a tenant has reached its quota because others claim its history");
     }
 
+    [InteropFact("prometheus")]
+    public async Task An_alert_fires_before_a_retention_fills_the_store()
+    {
+        await using var server = await KvServer.StartAsync("--auto-compaction-retention=24h", "--quota-backend-bytes=10000000");
+        for (var i = 0; i < 70; i++)
+        {
+            await PutAsync(server.Url, bytes: 100_000);
+        }
+
+        await using var prometheus = await StartPrometheusAsync([server.Endpoint]);
+        await prometheus.FiredAsync("KvRetentionDoesNotFit");
+    }
+
     /// <summary>A member's data is modified on disk. Only a comparison can detect this; the other members then repair it.</summary>
     [InteropFact("prometheus")]
     public async Task Alerts_fire_when_members_differ_and_when_one_is_replaced()

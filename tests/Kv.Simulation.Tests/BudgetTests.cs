@@ -52,7 +52,7 @@ public sealed class BudgetTests
     }
 
     [Fact]
-    public void A_leader_compacts_early_under_faults_when_nobody_else_does()
+    public void A_leader_makes_room_under_faults_when_nobody_else_does()
     {
         var compacted = 0L;
         var plan = new SimPlan(3, TimeSpan.FromMinutes(7), FaultKinds.Network | FaultKinds.Time | FaultKinds.KeyLimit, world => world.AfterTurn = Note);

@@ -67,10 +67,14 @@ internal sealed record SimSetup(
     /// <summary>Peer URL of a machine. The host of a StatefulSet's pod has the pod's name.</summary>
     public string UrlOf(int machine) => Plan.Faults.HasFlag(FaultKinds.Sizes) ? $"http://n{machine}.kv:2380" : $"http://10.0.0.{machine}:2380";
 
+    /// <summary>With small limits, the history fills them in a short run, and the leader must make room in a long one.</summary>
+    private string Retention => Plan.Faults.HasFlag(FaultKinds.KeyLimit) && Plan.FaultTime >= TimeSpan.FromMinutes(5) ? "auto" : "";
+
     /// <summary>HOCON of a process, highest priority first. A user's settings override the drawn sizes, but not the simulated machine.</summary>
     public IReadOnlyList<string> HoconOf(SimProcess process) =>
     [
         process.Machine.World.PlantedHocon,
+        process.Machine.World.HoconOfMachine(process.Machine.Number),
         process.Machine.Flags(),
         $$"""
         akka {
@@ -122,7 +126,7 @@ internal sealed record SimSetup(
           }
           raft.max-unsynced-bytes = {{MaxUnsyncedBytes}}
           store.key-memory-bytes = {{KeyMemoryOf(process.Machine.Number)}}
-          compaction.auto-retention = "{{(Plan.Faults.HasFlag(FaultKinds.KeyLimit) ? "1h" : "0")}}"
+          compaction.auto-retention = "{{Retention}}"
           node-dispatcher = "akka.actor.default-dispatcher"
           watch-dispatcher = "akka.actor.default-dispatcher"
           persistence.journal-dispatcher = "akka.actor.default-dispatcher"

@@ -133,6 +133,9 @@ internal sealed class SimWorld
     /// <summary>HOCON that overrides all other settings, to name the planted classes.</summary>
     public string PlantedHocon { get; set; } = "";
 
+    /// <summary>Returns the settings that a scenario gives one machine's member, by the machine's number.</summary>
+    public Func<int, string> HoconOfMachine { get; set; } = static _ => "";
+
     /// <summary>The settings of a user's test, for all members.</summary>
     public string UserHocon { get; init; } = "";
 

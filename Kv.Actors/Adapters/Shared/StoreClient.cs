@@ -143,10 +143,6 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
         return Node.WriteAsync<T>(new Write(request, requester, root));
     }
 
-    /// <summary>Compacts the store's history.</summary>
-    public Task<Outcome<CompactionResponse>> CompactAsync(long revision) =>
-        Node.ProposeOwnAsync<CompactionResponse>(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision } });
-
     /// <summary>Counts a client's renewal for its tenant. It never waits.</summary>
     public void CountRenewal(StoreView view) => Gate.PassRenewal(view.Root, view.User);
 

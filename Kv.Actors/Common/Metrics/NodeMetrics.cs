@@ -127,6 +127,9 @@ public sealed class NodeMetrics
     /// <summary><c>etcd_server_quota_backend_bytes</c>: Current backend storage quota size in bytes.</summary>
     public Gauge QuotaBytes { get; }
 
+    /// <summary><c>kvactors_retention_does_not_fit</c>: 1 on the leader while promised history fills a limit of the store.</summary>
+    internal Gauge RetentionDoesNotFit { get; }
+
     /// <summary><c>kvactors_events_bytes</c>: Size of the events and snapshots of persistent actors.</summary>
     public Gauge EventBytes { get; }
 
@@ -401,6 +404,7 @@ public sealed class NodeMetrics
         DamagedSegments = registry.Counter("kvactors_segments_damaged_total", "Damaged segments that the scrub has found.");
         LostValues = registry.Gauge("kvactors_values_lost", "Damaged values of superseded revisions that have no other copy and are not compacted yet.");
 
+        RetentionDoesNotFit = registry.Gauge("kvactors_retention_does_not_fit", "1 on the leader while promised history fills a limit of the store.");
         EventBytes = registry.Gauge("kvactors_events_bytes", "Size of the events and snapshots of persistent actors, in bytes.");
         KeyMemoryBytes = registry.Gauge("kvactors_key_memory_bytes", "Estimated memory of the keys and their versions, in bytes.");
         KeyMemoryLimitBytes = registry.Gauge("kvactors_key_memory_limit_bytes", "The cluster's limit for keys, or this member's if lower, in bytes.");

@@ -1,6 +1,7 @@
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Retention;
 using Kv.Actors.State;
 using Kv.Persistence.Threading;
 
@@ -19,7 +20,7 @@ internal sealed partial class Proposer
     public required BackgroundExecutor Executor { get; init; }
 
     /// <summary>Whether a request must wait for <see cref="PrepareCompactionAsync"/>.</summary>
-    public bool NeedsPreparation(InternalRaftRequest request) => request.Compaction is not null && QuietRecords.HasConsumers(Published.Current.Kv);
+    public bool NeedsPreparation(InternalRaftRequest request) => request.Compaction is not null && StoredConsumer.MayExistIn(Published.Current.Kv);
 
     /// <summary>Stores the records. Calls take turns, because each may read many keys.</summary>
     /// <returns>None, or why the compaction should be tried again later. A full store refuses the records, and is compacted without them.</returns>

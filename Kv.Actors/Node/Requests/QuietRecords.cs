@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using Kv.Actors.Auth;
 using Kv.Actors.Consumers;
-using Kv.Actors.Events;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Retention;
 
 namespace Kv.Actors.Requests;
 
@@ -13,11 +13,6 @@ internal static class QuietRecords
 {
     /// <summary>Keeps the work and the transaction small. Further consumers store their position themselves, as they do with etcd.</summary>
     public const int MaxConsumers = 1000;
-
-    private static readonly KeyRange _allKeys = KeyRange.Prefix(ConsumerKeys.Prefix.ToArray());
-
-    /// <summary>Whether a state may have consumers. O(log n).</summary>
-    public static bool HasConsumers(MvccRoot root) => !root.IsPartial && root.Count(_allKeys) > 0;
 
     /// <summary>Returns the transaction that stores them; null if the compaction would pass no consumer. O(keys in the consumers' ranges).</summary>
     /// <remarks>It writes all records if it writes one. Otherwise each record would outdate another, and periodic compactions would never end.</remarks>
@@ -28,7 +23,7 @@ internal static class QuietRecords
             return null;
         }
 
-        var consumers = FindConsumers(kv).Where(consumer => IsHarmless(auth, consumer)).ToList();
+        var consumers = StoredConsumer.AllIn(kv).Take(MaxConsumers).Where(consumer => IsHarmless(auth, consumer)).ToList();
         if (consumers.TrueForAll(consumer => consumer.Next >= compaction || consumer.Known?.Next >= compaction))
         {
             return null;
@@ -58,30 +53,4 @@ internal static class QuietRecords
     private static bool IsHarmless(AuthState auth, StoredConsumer consumer) => !auth.IsEnabled || auth.Users.Keys.All(user =>
         auth.FindAccess(user, out var access) == KvError.None
         && (!access.CanWrite(consumer.Keys.Position) || access.CanRead(consumer.Range.Key, consumer.Range.End)));
-
-    private static IEnumerable<StoredConsumer> FindConsumers(MvccRoot kv) =>
-        kv.LiveAt(_allKeys, kv.CurrentRevision).Select(version => TryRead(kv, version)).OfType<StoredConsumer>().Take(MaxConsumers);
-
-    private static StoredConsumer? TryRead(MvccRoot kv, KeyVersion version)
-    {
-        if (ConsumerKeys.OfPosition(version.Key) is not { } keys)
-        {
-            return null;
-        }
-
-        try
-        {
-            var (range, position) = ConsumerPosition.Decode(EntryOf(version));
-            var known = kv.Get(keys.Quiet) is { } quiet ? QuietRevisions.TryDecode(EntryOf(quiet), version.CreateRevision) : null;
-            return new StoredConsumer(keys, new KeyRange(range.Start, range.End), position.Next, version.CreateRevision, known);
-        }
-        catch (Exception damage) when (damage is InvalidDataException or IOException)
-        {
-            return null;                                       // the consumer reports it
-        }
-    }
-
-    private static EventStoreEntry EntryOf(KeyVersion version) => new(version.Key, version.ReadValue(), version.ModRevision, version.CreateRevision);
-
-    private sealed record StoredConsumer(ConsumerKeys Keys, KeyRange Range, long Next, long CreatedAt, QuietRevisions? Known);
 }

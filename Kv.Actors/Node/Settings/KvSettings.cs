@@ -7,6 +7,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Peers;
+using Kv.Actors.Retention;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
@@ -255,14 +256,17 @@ public sealed record KvSettings
     /// <summary>Limits of the lessor's revocations.</summary>
     public required LessorLimits Lessor { get; init; }
 
-    /// <summary>History that auto-compaction keeps; zero when it is off or keeps a number of revisions.</summary>
+    /// <summary>History that auto-compaction keeps; zero when it is off, <c>auto</c>, or keeps a number of revisions.</summary>
     public required TimeSpan AutoCompactionPeriod { get; init; }
 
     /// <summary>Revisions that auto-compaction keeps; 0 when it is off or keeps a span of time.</summary>
     public required long AutoCompactionRevisions { get; init; }
 
-    /// <summary>Whether a retention is shortened when the keys run short of memory.</summary>
-    internal bool CompactsEarly { get; init; }
+    /// <summary>The meaning of the two settings above.</summary>
+    internal RetentionKind RetentionKind { get; init; }
+
+    /// <summary>The history that this member keeps while it leads.</summary>
+    internal HistoryRetention Retention => new(RetentionKind, AutoCompactionPeriod, AutoCompactionRevisions) { ServesTree = ZooKeeper is not null };
 
     /// <summary>Whether users of the web UI (<c>/ui/</c>) may make changes.</summary>
     public bool UiWrites { get; init; } = true;
@@ -315,7 +319,7 @@ public sealed record KvSettings
         dataDir = string.IsNullOrEmpty(dataDir) ? $"{name}.etcd" : LongPaths.WithoutPrefix(dataDir);
         var walDir = config.GetString("kv.wal-dir");
         var quota = Number(config, "kv.store.quota-bytes");
-        var mode = OneOf(config, "kv.compaction.auto-mode", "periodic", "revision");
+        var retention = RetentionSettings.Read(config);
         var clients = ReadClientLimits(config, memory);
         CheckTimes(config);
         var advertised = Strings(config, "kv.peer.advertise-urls");
@@ -451,9 +455,9 @@ public sealed record KvSettings
                     ? interval
                     : TimeSpan.Zero,
             }.Validate(),
-            AutoCompactionPeriod = mode == "periodic" ? Hours(config, "kv.compaction.auto-retention") : TimeSpan.Zero,
-            AutoCompactionRevisions = mode == "revision" ? Whole(config, "kv.compaction.auto-retention") : 0,
-            CompactsEarly = Switch(config, "kv.compaction.early"),
+            AutoCompactionPeriod = retention.Period,
+            AutoCompactionRevisions = retention.Revisions,
+            RetentionKind = retention.Kind,
             Watch = new WatchLimits
             {
                 QueueResponses = AtLeast(config, "kv.watch.queue-responses", 1),
@@ -555,12 +559,6 @@ public sealed record KvSettings
             CipherSuites = suites,
         };
     }
-
-    /// <summary>Reads a retention time: a plain number is hours, as in etcd; anything else a duration.</summary>
-    private static TimeSpan Hours(Config config, string key) =>
-        long.TryParse(config.GetString(key), NumberStyles.None, CultureInfo.InvariantCulture, out var hours)
-            ? TimeSpan.FromHours(hours)
-            : NotNegative(config, key);
 
     /// <summary>
     /// Returns the limit of entries between checkpoints: <c>checkpoint-max-entries</c>, or <c>snapshot-count</c> if that was

@@ -1,3 +1,5 @@
+using Kv.Actors.Retention;
+
 namespace Kv.Actors.Settings;
 
 /// <summary>The settings that should be equal on all members, because a client's result would otherwise depend on its member or on the leader.</summary>
@@ -13,7 +15,7 @@ internal static class SharedSettings
         ["--election-timeout"] = $"{(long)settings.ElectionTimeout.TotalMilliseconds}",
         ["--pre-vote"] = Text(settings.PreVote),
         ["--auto-compaction-mode"] = settings.AutoCompactionRevisions > 0 ? "revision" : "periodic",
-        ["--auto-compaction-retention"] = settings.AutoCompactionRevisions > 0 ? $"{settings.AutoCompactionRevisions}" : Text(settings.AutoCompactionPeriod),
+        ["--auto-compaction-retention"] = Text(settings.Retention),
         ["--auth-token"] = settings.Auth.Token.Split(',')[0],
         ["--manage-members"] = Text(settings.ManagesMembers),
         ["--unsafe-no-fsync"] = Text(settings.UnsafeNoFsync),
@@ -22,6 +24,14 @@ internal static class SharedSettings
         ["kv.tenants.max-claim"] = Text(settings.Tenants.MaxClaim),
         ["kv.consul.datacenter"] = settings.Consul.Datacenter,
         ["kv.consul.separate-machines"] = Text(settings.Consul.SeparatesMachines),
+    };
+
+    private static string Text(HistoryRetention retention) => retention switch
+    {
+        { Kind: RetentionKind.Auto } => "auto",
+        { Revisions: > 0 } => $"{retention.Revisions}",
+        { Kind: RetentionKind.Promise, Period.Ticks: 0 } => "0",           // unlike the "0s" of none, it also holds with ZooKeeper and tenants
+        _ => Text(retention.Period),
     };
 
     private static string Text(bool isOn) => isOn ? "true" : "false";

@@ -35,9 +35,6 @@ internal sealed record ZooKeeperSettings
     /// <summary>Whether the member's memory account limits the watches instead.</summary>
     internal bool SharesWatchMemory { get; init; }
 
-    /// <summary>Size of the tree's history at which the store is compacted; 0 for never.</summary>
-    public required long MaxHistoryBytes { get; init; }
-
     /// <summary>Interval at which empty containers and expired TTL nodes are deleted.</summary>
     public required TimeSpan SweepInterval { get; init; }
 
@@ -69,7 +66,6 @@ internal sealed record ZooKeeperSettings
             MaxConnectionsPerAddress = AtLeast(config, "kv.zookeeper.max-connections-per-address", 0),
             MaxWatchBytes = BytesOrAuto(config, MaxWatchBytesKey, 0, memory.SharedBytes),
             SharesWatchMemory = IsAuto(config, MaxWatchBytesKey),
-            MaxHistoryBytes = Bytes(config, "kv.zookeeper.max-history-bytes", 0),
             SweepInterval = Time(config, "kv.zookeeper.sweep-interval", TimeSpan.FromMilliseconds(100)),
             SuperDigest = config.GetString("kv.zookeeper.super-digest") is var digest && (digest.Length == 0 || IsDigest(digest))
                 ? digest

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Kv.Actors.Model;
+using Kv.Actors.Retention;
 using Kv.Actors.State;
 using Kv.Actors.Tenants.Records;
 
@@ -29,14 +30,11 @@ internal sealed class FullTenants(HistoryClaims claims)
         return full;
     }
 
-    /// <summary>Whether a compaction would give a nearly full tenant more than twice its free space. It scans like <see cref="Find"/>.</summary>
-    public bool NeedsCompaction(StoreRoot root) => root.Tenants.All.Any(tenant =>
-    {
-        var free = Math.Max(0, tenant.QuotaBytes - root.TenantSpace.BytesOf(tenant));
-        return free < tenant.QuotaBytes / 4 && tenant.QuotaBytes - BytesNeeded(root, tenant, long.MaxValue) > 2 * free;
-    });
+    /// <summary>Whether the claims allow a compaction that gives a tenant room. It scans the tenant's records.</summary>
+    public bool CanGetRoom(StoreRoot root, Tenant tenant, MonotonicTime now) =>
+        BytesNeeded(root, tenant, claims.Oldest(root, now)?.Revision ?? long.MaxValue) < tenant.QuotaBytes;
 
-    /// <summary>Returns the space that a tenant would use if only its own claim counted.</summary>
+    /// <summary>Returns the space that a tenant would use if only this claim counted.</summary>
     private long BytesNeeded(StoreRoot root, Tenant tenant, long claim)
     {
         var space = root.TenantSpace;

@@ -9,8 +9,7 @@ internal static class TenantWarnings
 {
     /// <param name="root">A state with the tenant.</param>
     /// <param name="storeQuotaBytes">0 or less for none.</param>
-    /// <param name="hasRetention">Whether the operator claims history.</param>
-    public static IEnumerable<string> Of(StoreRoot root, Tenant tenant, long storeQuotaBytes, bool hasRetention)
+    public static IEnumerable<string> Of(StoreRoot root, Tenant tenant, long storeQuotaBytes)
     {
         if (root.TenantSpace.IsFull(tenant))
         {
@@ -41,11 +40,6 @@ internal static class TenantWarnings
         foreach (var user in tenant.Users.Where(user => root.Auth.Users.GetValueOrDefault(user)?.IsAdmin == true))
         {
             yield return $"the user \"{user}\" has the role root, and so can access the keys of all tenants";
-        }
-
-        if (!hasRetention && root.Tenants.All.Length == 1)
-        {
-            yield return "clients outside tenants have no claim on history: set --auto-compaction-retention if they need one";
         }
     }
 }

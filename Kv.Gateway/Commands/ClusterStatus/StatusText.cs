@@ -23,6 +23,12 @@ internal static class StatusText
             lines.AddRange(["", .. Terminal.Table([["LIMIT", "USE", "FREE", "SIZE", "FULLEST"], .. limits])]);
         }
 
+        if (report.History is { } history)
+        {
+            var period = history.Seconds > 0 ? $", at least {Words.Time(history.Seconds)}" : "";
+            lines.AddRange(["", $"History: from revision {history.OldestRevision}{period}. Retention: {history.Retention}."]);
+        }
+
         foreach (var same in report.Findings.GroupBy(static finding => (finding.Severity, finding.Id)))
         {
             lines.AddRange(["", .. LinesOf([.. same])]);

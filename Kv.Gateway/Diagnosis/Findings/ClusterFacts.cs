@@ -28,6 +28,9 @@ internal sealed record ClusterFacts(IReadOnlyList<MemberFacts> Members, long Rev
 
     public bool HasLeader => Members.Any(static member => member.State == "leader");
 
+    /// <summary>The leader's figures; null without a leader, and from releases up to 0.5.0.</summary>
+    public HistoryFigures? History => Members.FirstOrDefault(static member => member.State == "leader")?.Health.History;
+
     public long OldVersions => Store.Records - Store.Keys;
 
     public string CompactCommand => CompactionTo(Revision);

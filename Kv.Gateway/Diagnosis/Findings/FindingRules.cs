@@ -16,6 +16,7 @@ internal static class FindingRules
             .. AlarmRules.Find(cluster),
             .. OverloadRules.Find(cluster),
             .. LimitRules.Find(cluster),
+            .. HistoryRules.Find(cluster),
             .. SpeedRules.Find(cluster),
             .. TenantFindingRules.Find(cluster),
             .. LocalRules.Find(cluster),

@@ -144,7 +144,7 @@ internal static class LimitRules
             return null;
         }
 
-        const string Advice = "Unless a client compacts, as Kubernetes does, set --auto-compaction-retention=1h on all members.";
+        const string Advice = "Unless a client compacts, as Kubernetes does, set --auto-compaction-retention=auto on all members.";
         var summary = $"The history is not compacted. Keys: {Words.Count(cluster.Store.Keys)}; old versions: {Words.Count(cluster.OldVersions)}.";
         var finding = new Finding(NeverCompacted, isHalfFull ? Severity.Warning : Severity.Notice, summary, Advice)
         {

@@ -1,13 +1,10 @@
-using Akka.Actor;
 using Kv.Actors.Apply;
-using Kv.Actors.AutoCompaction;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Tests.Extensions;
 using Kv.Testing;
-using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 
@@ -68,31 +65,29 @@ public sealed class MemoryAlarmTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_early_compaction_clears_it_if_a_retention_is_set()
+    public async Task A_retention_keeps_it_raised_and_auto_clears_it()
     {
-        var node = await _cluster.StartAsync("a", ["a"]);
+        var node = await _cluster.StartAsync("a", ["a"], more: "kv.compaction.auto-retention = 24h");
         while (!node.KeyMemoryLimit.IsReachedBy(node.PublishedState.Current.Kv.Stats))
         {
             await _cluster.PutAsync("a", "k", "v");
         }
 
-        await Eventually.HoldsAsync(() => AlarmsOf("a").HasNoMemory);
-        var (settings, clock) = (node.Settings with { AutoCompactionRevisions = 1_000_000 }, new FakeTimeProvider());
+        await Eventually.HoldsAsync(() => AlarmsOf("a").HasNoMemory && node.Metrics.RetentionDoesNotFit.Value > 0);
+        Assert.Equal(-1, node.PublishedState.Current.Kv.CompactRevision);
+        await _cluster.StopAsync("a");
 
-        node.System.ActorOf(Props.Create(() => new AutoCompactActor(settings, node.Setup.Proposer, node.Status, node.PublishedState, clock)));
+        await _cluster.StartAsync("a", ["a"], more: "kv.compaction.auto-retention = auto");
 
-        await Eventually.HoldsAsync(() =>
-        {
-            clock.Advance(TimeSpan.FromMinutes(1));
-            return AlarmsOf("a").Count == 0;
-        });
+        await Eventually.HoldsAsync(() => AlarmsOf("a").Count == 0);
         await _cluster.PutAsync("a", "k", "v");
     }
 
     [Fact]
-    public async Task An_early_compaction_that_has_to_pass_a_large_delete_says_so()
+    public async Task A_compaction_that_has_to_pass_a_large_delete_says_so()
     {
-        var node = await _cluster.StartAsync("a", ["a"], more: LogLines.Hocon);
+        var node = await _cluster.StartAsync("a", ["a"], more: $"{LogLines.Hocon}\nkv.compaction.auto-retention = auto");
+        var logged = new LogLines(node.System).HasAsync("writes are about to stop: compacting history that was spared");
         for (var number = 0; number < 64; number++)
         {
             await _cluster.PutAsync("a", $"k{number}", "v");
@@ -100,16 +95,7 @@ public sealed class MemoryAlarmTests : IAsyncDisposable
 
         var all = new InternalRaftRequest { DeleteRange = new DeleteRangeRequest { Key = Text("\0"), RangeEnd = Text("\0") } };
         Assert.True((await node.ProposeAsync<DeleteRangeResponseEncoder>(all)).Ok);
-        var logged = new LogLines(node.System).HasAsync("writes are about to stop: compacting past a large delete");
-        var (settings, clock) = (node.Settings with { AutoCompactionRevisions = 1_000_000 }, new FakeTimeProvider());
 
-        node.System.ActorOf(Props.Create(() => new AutoCompactActor(settings, node.Setup.Proposer, node.Status, node.PublishedState, clock)));
-
-        await Eventually.HoldsAsync(() =>
-        {
-            clock.Advance(TimeSpan.FromMinutes(1));
-            return logged.IsCompleted;
-        });
         await logged;
     }
 

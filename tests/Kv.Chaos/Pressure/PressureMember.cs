@@ -25,6 +25,7 @@ internal sealed class PressureMember : IDisposable
         server.UseFlags(
         [
             .. tls, $"--listen-metrics-urls=http://127.0.0.1:{_metricsPort}",
+            "--auto-compaction-retention=0",                   // the planned history must stay in memory
             "--enable-zookeeper", $"--listen-zookeeper-urls={scheme}://127.0.0.1:{ZooKeeperPort}",
             "--enable-consul", $"--listen-consul-urls={ConsulUrl}", $"--listen-consul-dns=127.0.0.1:{FreePorts.Next()}",
         ]);

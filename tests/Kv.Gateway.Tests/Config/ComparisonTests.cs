@@ -14,7 +14,7 @@ public sealed partial class ComparisonTests
         "grpc-server", "akka-cluster", "cluster-size", "enable-ui", "enable-consul", "listen-consul-dns", "listen-consul-urls", "restore-from",
         "restore-to", "restore-members", "restore-bump-revision", "manage-members", EtcdFlags.HoconFlag, EtcdFlags.TryClusterFlag,
         EtcdFlags.TryClusterPortFlag, EtcdFlags.SaveSnapshotFlag, "config-file", "version", "help", "h", "enable-zookeeper", "listen-zookeeper-urls",
-        "replica", "leader-priority",
+        "replica", "leader-priority", "auto-compaction-default",
     ];
 
     [GeneratedRegex(@"^\| (?:`--(?<name>[^`]+)`|(?<name>[A-Z]\w+\.\w+)) \| (?<level>[a-z ]+) \| ?(?<note>.*)\|$", RegexOptions.Multiline)]

@@ -22,7 +22,6 @@ public sealed class SettingConflictsTests
     [InlineData("--enable-consul --max-request-bytes=2000000", "kv.consul.max-value-bytes = 4MiB", "kv.consul.max-value-bytes needs")]
     [InlineData("--enable-zookeeper", Large + ", kv.limits.response-bytes = 8MiB", "exceeds kv.limits.response-bytes")]
     [InlineData("", "kv.store.value-memory-bytes = 100000GiB", "bytes is below kv.store.value-memory-bytes")]
-    [InlineData("--enable-zookeeper", "kv.zookeeper.max-history-bytes = 1GiB", "a quarter of --quota-backend-bytes")]
     [InlineData("--enable-zookeeper", "kv.zookeeper.require-authentication = on", "refuses every client")]
     [InlineData("--enable-zookeeper", "kv.zookeeper { require-user = on, sasl-users = [] }", "refuses every client")]
     [InlineData("", "kv.zookeeper.sasl-users = [\"a:secret\"]", "without --enable-zookeeper, these have no effect: kv.zookeeper.sasl-users")]

@@ -31,6 +31,7 @@ public sealed partial class FindingRulesTests
         ["KvTenantFullByOtherClaims"] = ("tenant-quota-limit", WithTenant(_tenant with { Bytes = 100, HeldBy = "tenant b" })),
         ["KvEventsNearlyFull"] = ("event-quota-limit", Using("event-quota", 81)),
         ["KvKeyMemoryNearlyFull"] = ("key-memory-limit", Using("key-memory", 81)),
+        ["KvRetentionDoesNotFit"] = ("retention-does-not-fit", Holding(new() { ShortLimit = "quota", IsPromise = true })),
         ["KvAlarm"] = ("quota-alarm", Alarmed(Using("quota", 100), AlarmType.Nospace)),
         ["KvMembersDiffer"] = ("corrupt-alarm data-differed", Alarmed(WithMetricOf("KvMembersDiffer"), AlarmType.Corrupt)),
         ["KvClusterSplit"] = ("cluster-split", WithMetricOf("KvClusterSplit")),
@@ -111,6 +112,8 @@ public sealed partial class FindingRulesTests
         ["all are late"] = ("", Late(9, 20, 7)),
         ["two are behind"] = ("member-behind member-behind", Reporting(new() { CommitIndex = 9000, AppliedIndex = 9000 })),
         ["old versions"] = ("never-compacted", With(new()) with { Store = new MvccStats(10, 20_000, 0) }),
+        ["spared history"] = ("history-at-risk", Holding(new() { ShortLimit = "key-memory", Claimant = "consumer billing" })),
+        ["history that fits"] = ("", Holding(new() { Retention = "auto" })),
         ["a hot key"] = ("hot-key", With(new()) with { Hot = new HotKey("k", 0.5, 2000) }),
         ["the only key of a quiet store"] = ("", With(new()) with { Hot = new HotKey("k", 1, 300) }),
         ["a retention"] = ("", With(new() { IsCompacted = true }) with { Store = new MvccStats(10, 20_000, 0) }),
@@ -132,6 +135,9 @@ public sealed partial class FindingRulesTests
 
     [GeneratedRegex(@"alert: (?<name>\w+).*?(?<metric>(kvactors|etcd)_\w+)", RegexOptions.Singleline)]
     private static partial Regex Alert { get; }
+
+    private static ClusterFacts Holding(HistoryFigures history) =>
+        Of(Leader() with { Figures = new() { Health = new() { HasBackup = true, History = history } } });
 
     private static MatchCollection Alerts => Alert.Matches(File.ReadAllText(Path.Combine(Repository.Root, "build", "monitoring", "alerts.yaml")));
 

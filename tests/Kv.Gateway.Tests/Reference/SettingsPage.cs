@@ -37,7 +37,7 @@ internal static partial class SettingsPage
         ("kv.cluster.initial-members", "all members at the first start"),
         ("kv.cluster.initial-state", "`existing` to join a cluster"),
         ("kv.cluster.manage", "automatic repair of members"),
-        ("kv.compaction.auto-retention", "history to keep; unlimited by default"),
+        ("kv.compaction.auto-retention", "history to keep, or `auto`"),
         ("kv.store.quota-bytes", "the store's size limit"),
         ("kv.backup.continuous.to", "the continuous backup's bucket"),
         ("kv.backup.directory", "the directory of scheduled backups"),

@@ -16,7 +16,7 @@ public sealed class FullStoreTests
     [InteropFact("memory-limit", "etcdctl")]
     public async Task Too_many_keys_raise_an_alarm_and_the_member_restarts_deletes_and_recovers()
     {
-        await using var member = new SmallMember();
+        await using var member = new SmallMember(hocon: SmallMember.KeepsHistory);
         await member.Server.LaunchAsync();
         var keys = await FillAsync(member.Server);
         await member.Server.LogHasAsync(Full);

@@ -8,6 +8,9 @@ internal sealed class SmallMember : IAsyncDisposable
 {
     public const int Mebibytes = 256;
 
+    /// <summary>The setting for a test that fills the store with history, or compacts it itself. With ZooKeeper's port, the default would shorten it.</summary>
+    public const string KeepsHistory = "kv.compaction.auto-retention = 0";
+
     private readonly MemoryLimit _limit = new(Mebibytes);
 
     public SmallMember(bool hasBackup = false, string hocon = "")

@@ -57,7 +57,7 @@ public sealed class SmallStoreTests
     [InteropFact("memory-limit", "etcdctl")]
     public async Task A_full_history_is_saved_loaded_read_and_compacted()
     {
-        await using var member = new SmallMember();
+        await using var member = new SmallMember(hocon: SmallMember.KeepsHistory);
         await member.Server.LaunchAsync();
         using var client = new StoreClient(member.Server);
         await RewriteAsync(rounds: 750);
@@ -153,7 +153,7 @@ public sealed class SmallStoreTests
     [InteropFact("memory-limit", "etcdctl")]
     public async Task Stalled_snapshots_of_compacted_states_are_ended_before_the_memory_runs_out()
     {
-        await using var member = new SmallMember();
+        await using var member = new SmallMember(hocon: SmallMember.KeepsHistory);
         await member.Server.LaunchAsync();
         using var client = new StoreClient(member.Server);
         await FillAsync(member.Server);

@@ -48,7 +48,7 @@ public sealed class UncountedMemoryTests : IDisposable
     [InteropFact("memory-limit")]
     public async Task Beside_a_file_in_memory_keys_are_refused_while_they_can_still_be_deleted()
     {
-        await using var member = new SmallMember();
+        await using var member = new SmallMember(hocon: SmallMember.KeepsHistory);
         await member.Server.LaunchAsync();
         await PlantFileAsync(member);
         using var client = new StoreClient(member.Server);
@@ -66,7 +66,7 @@ public sealed class UncountedMemoryTests : IDisposable
     {
         const int Generations = 6, Transactions = 400, Puts = 100;
         const string Body = """{"key":"AA==","range_end":"AA=="}""";
-        await using var member = new SmallMember();
+        await using var member = new SmallMember(hocon: SmallMember.KeepsHistory);
         await member.Server.LaunchAsync();
         using var client = new StoreClient(member.Server);
         List<NetworkStream> readers = [];

@@ -13,21 +13,6 @@ public sealed class SharedStoreTests
     private readonly int _port = FreePorts.Next();
 
     [InteropFact("etcdctl")]
-    public async Task ZooKeepers_writes_override_the_retention_only_when_the_store_is_nearly_full()
-    {
-        await using var member = await Shell.StartAsync(
-            _port, "kv.zookeeper.max-history-bytes = 100kB", "--auto-compaction-retention=1h", "--quota-backend-bytes=20000000");
-        using var session = await TreeSession.OpenAsync(_port);
-        await session.CallAsync([Create("/a"), .. Enumerable.Repeat(SetData("/a", 500_000), 10)]);
-        var isCompacted = await Eventually.HoldsWithinAsync(
-            TimeSpan.FromSeconds(1), async () => (await member.RunAsync("etcdctl get k --rev=1 || true")).Contains("compacted", StringComparison.Ordinal));
-        Assert.False(isCompacted);
-
-        await session.CallAsync([.. Enumerable.Repeat(SetData("/a", 500_000), 12)]);
-        await member.LogHasAsync("compacted claimed history, because ZooKeeper's writes have nearly filled the store");
-    }
-
-    [InteropFact("etcdctl")]
     public async Task Leases_count_against_the_quota_of_the_store()
     {
         await using var member = await KvServer.StartAsync("--quota-backend-bytes=1048576");

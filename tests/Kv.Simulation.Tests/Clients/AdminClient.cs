@@ -43,7 +43,7 @@ internal sealed class AdminClient(KvCalls calls)
         }
     }
 
-    /// <summary>Small limits are left to fill. In a run that is long enough for an early compaction, the leader must clear the alarm.</summary>
+    /// <summary>Small limits are left to fill. In a long run, the leader's own compactions must clear the alarm.</summary>
     private bool ShouldCompact(Actors.Node.KvNode node)
     {
         var plan = calls.Caller.World.Setup.Plan;

@@ -55,6 +55,7 @@ internal sealed class ConsulWorld : IHealthLog
         var consul = new ConsulWorld(seed, plan ?? _threeMembers, startsActors);
         try
         {
+            plan?.Plant?.Invoke(consul.World);
             foreach (var machine in consul.World.Machines)
             {
                 machine.Start();

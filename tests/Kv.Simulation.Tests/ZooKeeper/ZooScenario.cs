@@ -30,12 +30,13 @@ internal sealed class ZooScenario : IProtocolScenario, IConnectionLog
         (_world, _random, world.ZooKeeper) = (world, random, this);
         History.Commits.Add(new Commit(0, TimeSpan.Zero, TreeState.Empty));
         _recorder = new CommitRecorder(History.Commits);
-        Hocon = $"kv.zookeeper {{ enabled = true, sweep-interval = 1s, max-history-bytes = {4096 << (4 * random.NextInt(3))} }}";
+        var retention = random.NextInt(3) is var seconds and < 2 ? $"{1 + (4 * seconds)}s" : "auto";
+        world.HoconOfMachine = _ => $"kv.compaction.auto-retention = {retention}";     // often short, so that the members compact
         world.AfterTurn += AfterTurn;
     }
 
-    /// <summary>The members' settings. The limit of the history is often small, so that they compact.</summary>
-    public string Hocon { get; }
+    /// <summary>The members' settings.</summary>
+    public string Hocon { get; } = "kv.zookeeper { enabled = true, sweep-interval = 1s }";
 
     public ZooHistory History { get; } = new();
 

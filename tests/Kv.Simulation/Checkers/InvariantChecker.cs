@@ -431,7 +431,7 @@ internal sealed class InvariantChecker
 
             if (root.Kv.CompactRevision > seen.Root.Kv.CompactRevision)
             {
-                machine.World.Compactions.Add(root.Kv.CompactRevision);    // no client knows of an early compaction
+                machine.World.Compactions.Add(root.Kv.CompactRevision);    // no client knows of the leader's compactions
             }
 
             if (root.AppliedIndex < seen.Root.AppliedIndex)

@@ -2,11 +2,10 @@ using Akka.Actor;
 using Akka.Event;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Actors.Messaging;
-using Kv.Actors.Tenants.Claims;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Maintenance;
 
-/// <summary>Runs the adapter's periodic work: the connections' timeouts, compaction, and the deletion of containers and TTL nodes.</summary>
+/// <summary>Runs the adapter's periodic work: the connections' timeouts, and the deletion of containers and TTL nodes.</summary>
 internal sealed class MaintenanceActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan _tickInterval = TimeSpan.FromMilliseconds(200);
@@ -14,7 +13,7 @@ internal sealed class MaintenanceActor : HandlerActor, IWithTimers
     private readonly ConnectionServices _services;
     private readonly TreeMaintenance _tree;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly HashSet<Job> _running = [];
+    private bool _isSweeping;
 
     public MaintenanceActor(ConnectionServices services)
     {
@@ -22,7 +21,7 @@ internal sealed class MaintenanceActor : HandlerActor, IWithTimers
         Receive<Due>(due => Run(due.Job));
         Receive<Done>(done =>
         {
-            _running.Remove(done.Job);
+            _isSweeping = false;
             if (done.Failure is not (null or OperationCanceledException))
             {
                 _log.Warning("maintenance of ZooKeeper's tree has failed and will be retried: {0}", done.Failure.Message);
@@ -33,7 +32,6 @@ internal sealed class MaintenanceActor : HandlerActor, IWithTimers
     private enum Job
     {
         Connections,
-        Compaction,
         Sweep,
     }
 
@@ -48,26 +46,6 @@ internal sealed class MaintenanceActor : HandlerActor, IWithTimers
         Timers.StartPeriodicTimer(Job.Sweep, new Due(Job.Sweep), _services.Settings.SweepInterval);
     }
 
-    private static async Task CompactAsync(TreeMaintenance tree, ILoggingAdapter log)
-    {
-        switch (await tree.CompactAsync().ConfigureAwait(false))
-        {
-            case (var revision, { } claim, var passed):
-                log.Warning(
-                    "compacted claimed history, because ZooKeeper's writes have nearly filled the store",
-                    [("revision", revision), ("claimed-by", claim.Claimant)]);
-                if (passed is { } large)
-                {
-                    log.Warning(EarlyCompaction.LargeChangeWarning, [("revision", revision), ("change-revision", large)]);
-                }
-
-                break;
-            case (var revision, null, _):
-                log.Info("compacted the store, because ZooKeeper's history exceeds kv.zookeeper.max-history-bytes", [("revision", revision)]);
-                break;
-        }
-    }
-
     private void Run(Job job)
     {
         if (_services.Store.Stopping.IsCancellationRequested)
@@ -78,16 +56,15 @@ internal sealed class MaintenanceActor : HandlerActor, IWithTimers
         {
             var now = _services.Now;
             Array.ForEach(_services.Dispatcher.Connections(), connection => connection.Tick(now));
-            Run(Job.Compaction);
         }
-        else if (_running.Add(job))
+        else if (!_isSweeping)
         {
-            (job == Job.Sweep ? _tree.SweepAsync() : CompactAsync(_tree, _log))
-                .PipeTo(Self, success: () => new Done(job, null), failure: failure => new Done(job, failure));
+            _isSweeping = true;
+            _tree.SweepAsync().PipeTo(Self, success: static () => new Done(null), failure: static failure => new Done(failure));
         }
     }
 
     private sealed record Due(Job Job);
 
-    private sealed record Done(Job Job, Exception? Failure);
+    private sealed record Done(Exception? Failure);
 }

@@ -230,7 +230,7 @@ public sealed class UndoLimitTests : IAsyncDisposable
         new InternalRaftRequest { DeleteRange = new DeleteRangeRequest { Key = Text(prefix), RangeEnd = Text($"{prefix[..^1]}0") } });
 
     private async Task ProposeAsync<T>(InternalRaftRequest request)
-        where T : class => Assert.Equal(KvError.None, (await _cluster[_member].ProposeOwnAsync<T>(request)).Error);
+        where T : class => Assert.Equal(KvError.None, (await _cluster[_member].Setup.Proposer.ProposeOwnAsync<T>(request)).Error);
 
     private async Task EditAsync(TenantEdit edit) =>
         Assert.Null((await _cluster[_member].Tenants.Editor.EditAsync(edit, user: "", CancellationToken.None)).Value!.Problem);

@@ -33,6 +33,8 @@ public class KvSettingsTests
     [InlineData("kv.compaction.batch-limit = 0", "kv.compaction.batch-limit")]
     [InlineData("kv.compaction.auto-mode = sometimes", "kv.compaction.auto-mode")]
     [InlineData("kv.compaction { auto-mode = revision, auto-retention = -1 }", "kv.compaction.auto-retention")]
+    [InlineData("kv.compaction { auto-mode = revision, auto-retention = auto }", "kv.compaction.auto-retention")]
+    [InlineData("kv.compaction.auto-default = 24h", "kv.compaction.auto-default")]
     [InlineData("kv.cluster.initial-state = old", "kv.cluster.initial-state")]
     [InlineData("kv.lease.revoke-batch = 0", "kv.lease.revoke-batch")]
     [InlineData("kv.lease.revoke-batch = 1001", "kv.lease.revoke-batch")]

@@ -1,31 +1,26 @@
 using Kv.Actors.Membership;
-using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
-using Kv.Actors.State;
 using Kv.Actors.Tenants.Admission;
-using Kv.Actors.Tenants.Claims;
 using Kv.Actors.Tenants.Definitions;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
+using static Kv.Actors.Tests.Retention.RuleBench;
 
-namespace Kv.Actors.Tests.Tenants.Claims;
+namespace Kv.Actors.Tests.Retention;
 
-/// <summary>Tests that an early compaction keeps the history of a large delete or overwrite. A key takes a thousandth of the limit.</summary>
+/// <summary>Tests that <c>auto</c> keeps the history of a large delete or overwrite. A key takes a thousandth of the limit.</summary>
 public sealed class LargeChangeTests
 {
     private const long Lease = 7;
 
-    private readonly KeyMemoryLimit _limit = new(152_000, Owner: null);
-    private readonly TenantMachine _store = new();
-    private EarlyCompaction _early = new();
-    private MonotonicTime _now;
+    private readonly RuleBench _bench = new(Auto, memoryBytes: 152_000);
 
-    private long Revision => _store.Root.Kv.CurrentRevision;
+    private long Revision => _bench.Revision;
 
-    private long Compacted => _store.Root.Kv.CompactRevision;
+    private long Compacted => _bench.Compacted;
 
-    private long Percent => 100 * _limit.UsedBy(_store.Root.Kv.Stats) / _limit.Bytes;
+    private long Percent => _bench.MemoryPercent;
 
     [Theory]
     [InlineData("one request", 390)]
@@ -41,8 +36,7 @@ public sealed class LargeChangeTests
         var before = LoadAndChange(change, keys);
 
         Wait(seconds: 900);
-        _early = new EarlyCompaction();
-        _store.Restart();
+        _bench.Restart();
         Wait(seconds: 900);
 
         Assert.InRange(Compacted, -1, before);
@@ -90,7 +84,7 @@ public sealed class LargeChangeTests
     {
         var before = LoadAndChange("many requests", keys: 800);
         Wait(seconds: 400);
-        Repeat(200, number => Apply(Put($"new/{number}", "v")));
+        Repeat(200, number => _bench.Store.Apply(Put($"new/{number}", "v")));
         Apply(Alarm(AlarmRequest.Types.AlarmAction.Activate, AlarmType.Nospace, AlarmSet.MemoryId.Value));
 
         Wait(seconds: 1);
@@ -103,7 +97,7 @@ public sealed class LargeChangeTests
     [Fact]
     public void It_is_passed_before_a_tenant_reaches_its_share()
     {
-        _store.Edit(new TenantEdit("add", "a", ["app/"]));
+        _bench.Store.Edit(new TenantEdit("add", "a", ["app/"]));
         var before = LoadAndChange("one request", keys: 400);
         Wait(seconds: 900);
         Assert.InRange(Compacted, -1, before);
@@ -112,8 +106,8 @@ public sealed class LargeChangeTests
         {
             Apply(Put("app/hot", "v"));
             Wait(seconds: 1);
-            var used = _limit.UsedBy(_store.Root.Kv.Stats);
-            Assert.False(TenantShare.Of(_limit.Bytes, used, own: used).IsUsedUp);
+            var used = _bench.Capacity.KeyMemory.UsedBy(_bench.Store.Root.Kv.Stats);
+            Assert.False(TenantShare.Of(_bench.Capacity.KeyMemory.Bytes, used, own: used).IsUsedUp);
         }
     }
 
@@ -138,13 +132,36 @@ public sealed class LargeChangeTests
                 _ => Delete(KeyOf(number / 2)),
             });
             Wait(seconds: 2);
-            Assert.InRange(Percent, 0, 79);
+            Assert.True(Percent < 80, $"{Percent} % at write {number}, with {_bench.Rule.Held} and revision {Compacted} compacted");
+        }
+    }
+
+    [Fact]
+    public void A_delete_of_large_values_is_large_beside_the_quota()
+    {
+        var bench = new RuleBench(Auto, quotaBytes: 10_000_000);
+        Repeat(80, number => bench.Write(KeyOf(number), bytes: 100_000));
+        Repeat(80, number => bench.Apply(Delete(KeyOf(number))));
+
+        bench.Wait(seconds: 600);
+
+        Assert.Empty(bench.Compactions);
+        Assert.Equal("a large delete", bench.Rule.Held?.Claimant);
+    }
+
+    /// <summary>The history is too short to show that the overwrites are steady.</summary>
+    [Fact]
+    public void Overwrites_that_keep_filling_the_store_are_spared_only_for_five_minutes()
+    {
+        for (var number = 0; number < 6000; number++)
+        {
+            Apply(Put(KeyOf(number % 400), "v"));
+            _bench.Pass(TimeSpan.FromMilliseconds(100));
+            Assert.InRange(Percent, 0, number < 4000 ? 95 : 79);
         }
     }
 
     private static string KeyOf(int number) => $"app/{number:0000}";
-
-    private static void Repeat(int count, Action<int> action) => Enumerable.Range(0, count).ToList().ForEach(action);
 
     /// <summary>Creates keys and destroys their values. Returns the last revision that has them all.</summary>
     private long LoadAndChange(string change, int keys)
@@ -188,19 +205,7 @@ public sealed class LargeChangeTests
         Wait(seconds: 2);
     }
 
-    private void Apply(InternalRaftRequest request) => Assert.Equal(KvError.None, _store.Apply(request));
+    private void Apply(InternalRaftRequest request) => _bench.Apply(request);
 
-    private void Wait(int seconds)
-    {
-        for (var second = 0; second < seconds; second++)
-        {
-            _now = _now.Plus(TimeSpan.FromSeconds(1));
-            if (_early.Decide(_store.Root, _limit, _now) is { } revision)
-            {
-                Apply(Compact(revision));
-                _store.Machine.Store.CompactStep(int.MaxValue);
-                Apply(Delete("absent"));                       // publishes the state
-            }
-        }
-    }
+    private void Wait(int seconds) => _bench.Wait(seconds);
 }

@@ -1,21 +1,23 @@
 using Kv.Actors.Model;
+using Kv.Actors.Retention;
 using Kv.Actors.Tenants.Claims;
 using Kv.Actors.Tenants.Definitions;
+using Kv.Actors.Tests.Tenants;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 
-namespace Kv.Actors.Tests.Tenants.Claims;
+namespace Kv.Actors.Tests.Retention;
 
 public sealed class HistoryClaimsTests
 {
     private readonly TenantMachine _store = new();
-    private HistoryClaims _claims = new(maxClaim: TimeSpan.FromSeconds(100), retention: TimeSpan.Zero, retainedRevisions: 0);
+    private HistoryClaims _claims = new(RuleBench.Auto, maxClaim: TimeSpan.FromSeconds(100));
     private MonotonicTime _now;
 
-    private HistoryClaim? Next => _claims.NextCompaction(_store.Root, _now, new FullTenants(_claims).NeedsCompaction(_store.Root));
+    private HistoryClaim? Oldest => _claims.Oldest(_store.Root, _now);
 
     [Fact]
-    public void The_store_is_compacted_to_the_oldest_compaction_of_all_tenants()
+    public void The_oldest_claim_is_the_oldest_compaction_of_all_tenants()
     {
         _store.Edit(new TenantEdit("add", "a", ["a/"]));
         _store.Edit(new TenantEdit("add", "b", ["b/"]));
@@ -23,9 +25,10 @@ public sealed class HistoryClaimsTests
         WriteFor(20);
 
         _store.Release("a", 15);
-        Assert.Null(Next);
+        Assert.Equal(new HistoryClaim(0, "tenant b"), Oldest);
         _store.Release("b", 10);
-        Assert.Equal(new HistoryClaim(10, "tenant b"), Next);
+        Assert.Equal(new HistoryClaim(10, "tenant b"), Oldest);
+        Assert.Null(_claims.OldestPromise(_store.Root, _now));
         Assert.Equal((KvError.Compacted, KvError.FutureRev), (_store.Release("b", 10), _store.Release("b", 99)));
     }
 
@@ -34,46 +37,27 @@ public sealed class HistoryClaimsTests
     {
         _store.Edit(new TenantEdit("add", "a", ["a/"]));
         WriteFor(99);
-        Assert.Null(Next);
+        Assert.Equal(0, Oldest!.Revision);
 
         WriteFor(100);
-        Assert.InRange(Next!.Revision, 84, 100);
+        Assert.InRange(Oldest!.Revision, 84, 100);
     }
 
     [Theory]
     [InlineData(200, 0, 0, "--history of tenant a")]
     [InlineData(0, 200, 0, "--auto-compaction-retention")]
-    [InlineData(0, 0, 140, "--auto-compaction-retention")]
+    [InlineData(0, 0, 200, "--auto-compaction-retention")]
     public void A_period_is_kept_although_the_tenant_compacts(int history, int retention, int revisions, string claimant)
     {
-        _claims = new HistoryClaims(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(retention), revisions);
+        var promise = new HistoryRetention(RetentionKind.Promise, TimeSpan.FromSeconds(retention), revisions);
+        _claims = new HistoryClaims(history > 0 ? RuleBench.Auto : promise, maxClaim: TimeSpan.FromSeconds(1));
         _store.Edit(new TenantEdit("add", "a", ["a/"], HistorySeconds: history));
         WriteFor(299);
         _store.Release("a", 300);
 
-        Assert.Equal(claimant, Next!.Claimant);
-        Assert.InRange(Next.Revision, 67, 100);
-    }
-
-    [Fact]
-    public void Without_claims_history_stays_until_a_tenant_needs_the_space()
-    {
-        _store.Edit(new TenantEdit("add", "web", ["consul/kv/web/"], QuotaBytes: 5000));
-        WriteFor(10, "consul/kv/web/k");
-        Assert.Null(Next);
-
-        WriteFor(15, "consul/kv/web/k");
-        Assert.Equal(25, Next!.Revision);
-    }
-
-    [Fact]
-    public void A_tenant_that_is_nearly_full_of_live_data_takes_no_history_from_others()
-    {
-        _store.Edit(new TenantEdit("add", "web", ["consul/kv/web/"], QuotaBytes: 5000));
-        _store.Apply(Put("consul/kv/web/k", new string('v', 4500)));
-        WriteFor(10);
-
-        Assert.Null(Next);
+        Assert.Equal(claimant, Oldest!.Claimant);
+        Assert.InRange(Oldest.Revision, 67, 100);
+        Assert.Equal(Oldest, _claims.OldestPromise(_store.Root, _now));
     }
 
     [Fact]
@@ -106,13 +90,13 @@ public sealed class HistoryClaimsTests
     }
 
     /// <summary>Creates one revision a second.</summary>
-    private void WriteFor(int seconds, string key = "a/k")
+    private void WriteFor(int seconds)
     {
         for (var i = 0; i < seconds; i++)
         {
             _now = _now.Plus(TimeSpan.FromSeconds(1));
-            _store.Apply(Put(key, new string('v', 100)));
-            _claims.Oldest(_store.Root, _now);
+            _store.Apply(Put("a/k", new string('v', 100)));
+            _claims.Samples.Add(_now, _store.Root.Kv.CurrentRevision);
         }
     }
 }

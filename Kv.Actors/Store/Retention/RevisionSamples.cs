@@ -1,9 +1,9 @@
 using Kv.Actors.Model;
 
-namespace Kv.Actors.Tenants.Claims;
+namespace Kv.Actors.Retention;
 
 /// <summary>Remembers the store's revision at earlier times. A sample never has a later revision than the cluster had, so no claim is cut short.</summary>
-/// <remarks>Samples are thinned out as they age: a year takes a few hundred.</remarks>
+/// <remarks>Samples are thinned out as they age: a year takes a few hundred. One caller may add while others read.</remarks>
 internal sealed class RevisionSamples
 {
     /// <summary>The gap before a sample is at most this part of its age.</summary>
@@ -11,7 +11,7 @@ internal sealed class RevisionSamples
 
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
 
-    private readonly List<(MonotonicTime At, long Revision)> _samples = [];
+    private volatile List<(MonotonicTime At, long Revision)> _samples = [];        // replaced, never changed
 
     public int Count => _samples.Count;
 
@@ -22,15 +22,17 @@ internal sealed class RevisionSamples
             return;
         }
 
-        _samples.Add((now, revision));
-        for (var i = _samples.Count - 2; i > 0; i--)
+        List<(MonotonicTime At, long Revision)> samples = [.. _samples, (now, revision)];
+        for (var i = samples.Count - 2; i > 0; i--)
         {
-            var next = _samples[i + 1].At;
-            if (next.Since(_samples[i - 1].At) < now.Since(next) / Precision)
+            var next = samples[i + 1].At;
+            if (next.Since(samples[i - 1].At) < now.Since(next) / Precision)
             {
-                _samples.RemoveAt(i);
+                samples.RemoveAt(i);
             }
         }
+
+        _samples = samples;
     }
 
     /// <summary>Returns a revision that is at least so old; 0 if none is known. It advances ten times in that period, which limits compactions.</summary>
@@ -45,8 +47,11 @@ internal sealed class RevisionSamples
     public long At(TimeSpan age, MonotonicTime now) => RevisionAt(now.Nanoseconds - (long)age.TotalNanoseconds);
 
     /// <summary>Enumerates the revisions from the oldest, each with the time since the one before. That is zero for the first.</summary>
-    public IEnumerable<(long Revision, TimeSpan Duration)> Intervals() =>
-        _samples.Select((sample, index) => (sample.Revision, sample.At.Since(_samples[Math.Max(0, index - 1)].At)));
+    public IEnumerable<(long Revision, TimeSpan Duration)> Intervals()
+    {
+        var samples = _samples;
+        return samples.Select((sample, index) => (sample.Revision, sample.At.Since(samples[Math.Max(0, index - 1)].At)));
+    }
 
     private long RevisionAt(long nanoseconds) => _samples.FindLast(sample => sample.At.Nanoseconds <= nanoseconds).Revision;
 }
