@@ -158,11 +158,11 @@ spec:
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --manage-members  # a member whose volume is lost is repaired
             - --cluster-size=statefulset/kvactors  # the number of members follows replicas above
-            - "--auto-compaction-retention=24h"
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: ETCD_ROOT_PASSWORD_FILE, value: /auth/password }  # root password
+            - { name: ETCD_AUTO_COMPACTION_DEFAULT, value: auto }  # unless a mode or a retention is set
           envFrom:  # ETCD_ variables; a later source takes precedence
             - configMapRef: { name: "kvactors" }
             - configMapRef: { name: "kvactors-tls", optional: true }

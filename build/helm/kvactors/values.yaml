@@ -84,8 +84,8 @@ networkPolicy:
     - podSelector: {}        # every pod of the namespace
 
 # Further flags of docs/reference/flags.md, without the dashes. An empty value removes one.
-flags:
-  auto-compaction-retention: 24h
+# The retention of history is auto, unless you set it or its mode here, in hocon or in extraEnv.
+flags: {}
 
 # Settings of docs/reference/settings.md that have no flag, as HOCON text.
 hocon: ""

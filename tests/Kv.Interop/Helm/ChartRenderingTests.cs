@@ -62,6 +62,7 @@ public sealed class ChartRenderingTests : IDisposable
     [InlineData("{}", "{ name: ETCD_ROOT_PASSWORD_FILE, value: /auth/password }")]
     [InlineData("{}", "secretKeyRef: { name: \"orders-kvactors-root\", key: \"password\" }")]
     [InlineData("{}", "kind: NetworkPolicy")]
+    [InlineData("{}", "{ name: ETCD_AUTO_COMPACTION_DEFAULT, value: auto }")]
     [InlineData("{ auth: { enabled: false }, networkPolicy: { enabled: true } }", "- podSelector: {}")]
     [InlineData("auth: { existingSecret: mine, existingSecretKey: root }", "secretName: \"mine\", items: [{ key: \"root\"")]
     [InlineData("metrics: { podMonitor: true }", "kind: PodMonitor")]
@@ -74,6 +75,9 @@ public sealed class ChartRenderingTests : IDisposable
     }
 
     [Theory]
+    [InlineData("extraEnv: [{ name: ETCD_AUTO_COMPACTION_MODE, value: revision }]", "--auto-compaction")]
+    [InlineData("hocon: 'kv.compaction.auto-retention = 1'", "--auto-compaction")]
+    [InlineData("flags: { auto-compaction-retention: '' }", "ETCD_AUTO_COMPACTION")]
     [InlineData("auth: { enabled: false }", "password")]
     [InlineData("auth: { enabled: false }", "NetworkPolicy")]
     [InlineData("networkPolicy: { enabled: false }", "NetworkPolicy")]

@@ -106,6 +106,9 @@ spec:
             {{- if and $password (not $takesOver) }}
             - { name: ETCD_ROOT_PASSWORD_FILE, value: /auth/password }  # root password
             {{- end }}
+            {{- if not (hasKey (.Values.flags | default dict) "auto-compaction-retention") }}
+            - { name: ETCD_AUTO_COMPACTION_DEFAULT, value: auto }  # unless a mode or a retention is set
+            {{- end }}
             {{- if .Values.hocon }}
             - { name: KV_HOCON, value: /hocon/kvactors.conf }
             {{- end }}
