@@ -21,7 +21,7 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 
 namespace Kv.Gateway.Tests.Auth;
 
-/// <summary>How the clients of an <see cref="AccessHost"/> prove who they are.</summary>
+/// <summary>The kinds of credentials that the clients of an <see cref="AccessHost"/> present.</summary>
 public enum Proof
 {
     /// <summary>Simple tokens, and SASL for ZooKeeper.</summary>

@@ -1,6 +1,6 @@
 namespace Kv.Gateway.Tests.Auth;
 
-/// <summary>Who may make a request while auth is on.</summary>
+/// <summary>The callers that may make a request while auth is on.</summary>
 public enum Allowed
 {
     /// <summary>No credential is needed, and the answer has no stored data.</summary>
