@@ -223,7 +223,7 @@ internal sealed class InvariantChecker
 
     /// <summary>
     /// Checks Raft's rules. If a leader breaks them because a majority lost entries or votes, its log becomes the reference. Lost entries are given up
-    /// only when it commits others in their place.
+    /// only when it commits others in their place, or a follower that forms a quorum with it does.
     /// </summary>
     private void CheckRaft(RaftCore core)
     {
@@ -242,12 +242,13 @@ internal sealed class InvariantChecker
                 return;
             }
 
-            if (core.Role != Role.Leader || !isExplained)
+            var commitsForLeader = core.Role == Role.Follower && core.Leader != RaftConfig.None && IsEndContested;
+            if ((core.Role != Role.Leader && !commitsForLeader) || !isExplained)
             {
                 throw;
             }
 
-            GoOnFrom(core.Id, kept);
+            GoOnFrom(core.Leader, kept);
             _raft.Check(core);
         }
     }
