@@ -16,7 +16,7 @@ namespace Kv.Actors.Replication;
 internal sealed record MemberState(
     NodeStatus Status, PublishedState PublishedState, ProposalTable Waiting, PeerConnectivity Connected, ReceivedSnapshots Snapshots)
 {
-    private volatile bool _hasGivenUp, _hasPeerWithoutLineage, _isPublished;
+    private volatile bool _hasGivenUp, _hasPeerWithoutLineage, _isPublished, _canPeersKeepHistory = true;
 
     public ICheckpointStore Checkpoints { get; init; } = ICheckpointStore.For(Snapshots.Disk, Snapshots.Directory, RaftActor.Id);
 
@@ -34,6 +34,9 @@ internal sealed record MemberState(
 
     /// <summary>Whether a member of a release without lineages takes part in this member's bootstrap.</summary>
     public bool HasPeerWithoutLineage { get => _hasPeerWithoutLineage; set => _hasPeerWithoutLineage = value; }
+
+    /// <summary>Whether all members that have answered can skip revisions without a compaction.</summary>
+    public bool CanPeersKeepHistory { get => _canPeersKeepHistory; set => _canPeersKeepHistory = value; }
 
     /// <summary>
     /// Whether this member is stopping because its data has diverged from the others'. Its data is no longer compared, because that would raise the alarm

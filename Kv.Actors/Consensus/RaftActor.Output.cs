@@ -28,6 +28,7 @@ internal sealed partial class RaftActor
     /// </param>
     private void Drain(bool urgent = false)
     {
+        ProposeLoss();
         UpdateIdleTimer();
         if (!WaitsForGroup() && !_writing)
         {

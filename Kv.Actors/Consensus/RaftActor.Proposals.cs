@@ -39,6 +39,7 @@ internal sealed partial class RaftActor
     /// <returns>False when it has to wait for a leader.</returns>
     private bool TryPropose(Proposal proposal)
     {
+        ProposeLoss();
         if (proposal.RequiredTerm != 0 && (_core.Role != Role.Leader || proposal.RequiredTerm != _core.Term))
         {
             _setup.Member.Waiting.Fail(proposal.Id, KvError.NotLeader);

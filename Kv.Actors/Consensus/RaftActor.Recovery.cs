@@ -18,6 +18,9 @@ internal sealed partial class RaftActor
     private bool _hasReplayedEntries;                          // passed to the store during the replay
     private ulong _committedBefore;                            // the commit index that this start found on disk
 
+    /// <summary>Whether the store has the entries that were committed before this start, so that its revision is known.</summary>
+    private bool HasAppliedOwnLog => _setup.Member.PublishedState.Current.AppliedIndex >= _committedBefore;
+
     /// <inheritdoc/>
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
@@ -116,6 +119,7 @@ internal sealed partial class RaftActor
         _core.Start();
         var now = _setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         _core.LeastTerm = _setup.Member.Status.Lineage.FirstTerm(_core.Log.LastTerm, _setup.TakesOver, now);
+        FollowLoss();
         var self = Self;
         _setup.Member.Audience.OnFirst(() => self.Tell(RaftCommand.Followed.Instance, ActorRefs.NoSender));
         _setup.Store.Tell(new StoreCommand.Recovered(_committedBefore));
@@ -165,6 +169,7 @@ internal sealed partial class RaftActor
         // A member with a new id gets its URLs last, because its old record or its successor still has them.
         var self = _setup.Member.Status.Self;
         var add = ConfChangeMapper.Encode(new MemberChange.Add(new ClusterMember(self, "", [], [], IsLearner: false)));
+        _hasForcedVotersOut = _core.HasOtherVoters();
         var others = _core.ForceAlone((add, ConfChangeMapper.Encode(new MemberChange.Update(self, [.. _setup.PeerUrls]))));
         _log.Warning("forcing a new cluster of this member alone: removed members: {0}", Text(others));
     }
@@ -178,6 +183,12 @@ internal sealed partial class RaftActor
         if (_setup.IsCopy)
         {
             return;
+        }
+
+        if (_hasForcedVotersOut && _core.Log.Applied == _core.Log.LastIndex)
+        {
+            _hasForcedVotersOut = false;
+            ContinueAfterLoss();
         }
 
         EndDoubt();

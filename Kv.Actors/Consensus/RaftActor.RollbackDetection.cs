@@ -78,6 +78,7 @@ internal sealed partial class RaftActor
         }
 
         ShowLeftOut();
+        FollowLoss();
         EndDoubt();
         SaveIncarnations();
         Drain(urgent: true);
@@ -86,6 +87,7 @@ internal sealed partial class RaftActor
     private void TickRollbackDetector()
     {
         _rollbackDetector.Tick();
+        FollowLoss();
         SendHandshakes();
         if (_rollbackDetector.IsInDoubt)
         {
@@ -140,7 +142,8 @@ internal sealed partial class RaftActor
     {
         var isFirstStart = IncarnationRecord.IsFirstStart(_rollbackDetector.Doubt);
         var isInitialMember = _rollbackDetector.Doubt == IncarnationRecord.FirstStart;
-        if (!_rollbackDetector.TryEndDoubt(_core, out var isLossy))
+        var awaitsRevision = !isFirstStart && !HasAppliedOwnLog;
+        if (awaitsRevision || !_rollbackDetector.TryEndDoubt(_core, out var isLossy))
         {
             return;
         }
@@ -181,12 +184,20 @@ internal sealed partial class RaftActor
             false => "it lacks nothing that the other members have",
         };
         _log.Warning("this member continues with a data directory that may be an old copy: {0}", reason);
+        if (IsSoleVoter && !_wasCatchingUpForVote)
+        {
+            ContinueAfterLoss();
+        }
     }
 
-    private void ReportLostWrites() => _log.Error(
-        "a majority of the members has lost acknowledged writes, because their data directories are old copies. "
-        + "The cluster continues with the data of the reachable members, and writes "
-        + "acknowledged since the copies were made may be gone: last entry {0}", _core.Log.LastIndex);
+    private void ReportLostWrites()
+    {
+        _log.Error(
+            "a majority of the members has lost acknowledged writes, because their data directories are old copies. "
+            + "The cluster continues with the data of the reachable members, and writes "
+            + "acknowledged since the copies were made may be gone: last entry {0}", _core.Log.LastIndex);
+        ContinueAfterLoss();
+    }
 
     /// <summary>Drops the messages of members that contradict this member's state. Such a message never stops the process.</summary>
     private void LeaveOutContradictingMembers()

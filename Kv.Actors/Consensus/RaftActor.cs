@@ -40,6 +40,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         {
             NeedsAllInitialMembers = setup.NeedsAllInitialMembers,
         };
+        _startedAt = setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         _reads = new ReadIndexBatcher(
             setup.Incarnations.Current, setup.Limits.MaxReadRounds, (waiters, answer) => ReadAnswerBatch.Queue(waiters, answer, setup.Shared.Executor));
         _leaderless = new LeaderlessProposals(setup.Limits.MaxWaitingForLeader);

@@ -49,7 +49,7 @@ public sealed class MemberRecovery
     /// <summary>Whether the settings name a backup to restore.</summary>
     public bool Restores => _settings.RestoreFrom.Length > 0;
 
-    /// <summary>Whether the new cluster raises the revision and compacts its history.</summary>
+    /// <summary>Whether the new cluster raises the revision.</summary>
     public bool BumpsRevision => _settings.RestoreBumpsRevision;
 
     /// <summary>Whether <see cref="Restore"/> or <see cref="PutBack"/> has changed any file, even if it failed afterwards.</summary>
@@ -74,8 +74,8 @@ public sealed class MemberRecovery
     /// <summary>Whether the data of <see cref="UseCurrent"/> is that of a replica.</summary>
     internal bool IsReplica => Identity is { } identity && _current?.Members.IsReplica(identity.Member) == true;
 
-    /// <summary>Whether the leases of the recovered cluster cannot be renewed.</summary>
-    internal bool InheritsLeases => _backup?.Identity.Lineage.InheritsLeases ?? IsReplica;
+    /// <summary>Whether the backup that was read last loses its history.</summary>
+    internal bool CompactsHistory => _backup?.Identity.Lineage.CompactsHistory == true;
 
     /// <summary>Returns the time before which a replica has every acknowledged write; null if it is unknown.</summary>
     internal DateTimeOffset? FindCompleteTime()
@@ -143,10 +143,12 @@ public sealed class MemberRecovery
         SetAsideData.RefuseInterrupted(_disk, directory);
         var later = LaterBackups();
         var highest = later.Select(static backup => backup.Revision).Append(_current?.Kv.CurrentRevision ?? 0).Max();
-        var firstRevision = BumpsRevision ? Lineage.RevisionAbove(highest, _clock.GetUtcNow().ToUnixTimeMilliseconds()) : 0;
-        var lineage = Lineage.None with { FirstRevision = firstRevision, InheritsLeases = IsReplica };
-        var setAside = SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set));
-        lineage = BackupHistory.GiveUp(lineage.Replacing([.. setAside]), later);
+        Lineage[] setAside = [.. SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set))];
+        var served = setAside.Concat(later.Select(static backup => backup.Lineage));
+        var hasMetOtherLineage = SplitMarker.Read(_disk, _settings.DataDir) is not null;
+        var isMisleading = hasMetOtherLineage || (_current is { } own && Lineage.HaveReused(served, own.Lineage, own.Kv.CurrentRevision));
+        var lineage = Lineage.None.GoingBack(BumpsRevision ? highest : null, _clock.GetUtcNow().ToUnixTimeMilliseconds(), keepsHistory: !isMisleading);
+        lineage = BackupHistory.GiveUp(lineage.Replacing(setAside), later);
         if (_current is { } state)
         {
             lineage = lineage.Replacing(state.Lineage, state.Kv.CurrentRevision);
@@ -225,11 +227,6 @@ public sealed class MemberRecovery
         var currentRevision = _current?.Kv.CurrentRevision ?? 0;
         long? seenRevision = BumpsRevision ? currentRevision : null;
         _backup = RestoredBackup.Read(_disk, plan, LineageOrigin.Restore, replaced, seenRevision, _clock, _settings.StoreFiles);
-        if (IsReplica)
-        {
-            _backup = _backup.WithInheritedLeases();
-        }
-
         string?[] warnings =
         [
             plan.Note,

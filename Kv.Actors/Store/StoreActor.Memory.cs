@@ -39,12 +39,13 @@ internal sealed partial class StoreActor
     /// <summary>Stops a member that has restored a backup without its history, if the cluster has decided to keep that history.</summary>
     private void CheckRestoredHistory()
     {
-        var isOutvoted = _setup.Member.Status.Lineage is { IsPendingRestore: true, FirstRevision: > 0 } && _machine.Lineage.FirstRevision == 0;
-        if (isOutvoted && _machine.Store.CompactRevision == _machine.Store.CurrentRevision)
+        var isOutvoted = _setup.Member.Status.Lineage is { IsPendingRestore: true, CompactsHistory: true } && !_machine.Lineage.CompactsHistory;
+        var restored = _machine.Root.Kv;
+        if (isOutvoted && restored.CompactRevision == restored.CurrentRevision)
         {
             throw new KeysDoNotFitException(
-                "this member has restored no history, but another has kept the backup's revision and history: "
-                + "restore all members again, with the same kv.cluster.restore-bump-revision");
+                "this member has restored no history, but another has kept the backup's history. Compact the cluster and replace this member, "
+                + "or restore all members again, with the same kv.cluster.restore-bump-revision and the same memory");
         }
     }
 

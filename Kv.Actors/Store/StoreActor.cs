@@ -320,7 +320,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
             TakeHash();
         }
 
-        if (request.BodyCase == InternalRaftRequest.BodyOneofCase.LineageSet)
+        if (request.BodyCase is InternalRaftRequest.BodyOneofCase.LineageSet or InternalRaftRequest.BodyOneofCase.LineageWithHistory)
         {
             CheckRestoredHistory();
         }

@@ -29,6 +29,8 @@ public sealed class WatchHistory(MvccRoot root, AuthState? auth = null) : IWatch
     /// <inheritdoc/>
     public KeyVersion? Previous(KeyVersion change) => root.Previous(change);
 
+    SkippedRevisions IWatchHistory.Skipped => root.Skipped;
+
     long IWatchHistory.RevisionAt(int index) => root.History.RevisionAt(index).Main;
 
     byte[] IWatchHistory.KeyAt(int index) => root.History.KeyAt(index);

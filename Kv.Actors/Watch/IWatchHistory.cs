@@ -12,6 +12,9 @@ public interface IWatchHistory
     /// <summary>The compact revision: events below it may be gone. 0 before the first compaction.</summary>
     long CompactRevision { get; }
 
+    /// <summary>The revisions from which no watcher may continue.</summary>
+    internal SkippedRevisions Skipped => SkippedRevisions.None;
+
     /// <summary>Users and roles that decide who may read it.</summary>
     AuthState Auth => AuthState.Empty;
 

@@ -24,6 +24,7 @@ internal sealed class WatchHubActor : HandlerActor
     private readonly string _dispatcher;
     private readonly IMaterializer _flows;
     private AuthState _access;
+    private long _skippedTo;
     private ulong _opened;
     private long _streams;
     private bool _isClosed;
@@ -127,15 +128,15 @@ internal sealed class WatchHubActor : HandlerActor
     /// <inheritdoc/>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Stop);
 
-    /// <summary>Makes streams check their watchers' permissions before they get later events.</summary>
+    /// <summary>Makes streams check their watchers before they get later events, if permissions have changed or revisions were skipped.</summary>
     private void TellAccess(IWatchHistory root)
     {
-        if (root.Auth == _access)
+        if (root.Auth == _access && root.Skipped.End <= _skippedTo)
         {
             return;
         }
 
-        _access = root.Auth;
+        (_access, _skippedTo) = (root.Auth, root.Skipped.End);
         foreach (var stream in Context.GetChildren())
         {
             stream.Tell(WatchStreamCommand.AccessChanged.Instance, Self);

@@ -144,7 +144,7 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
                 _core.RequestProgress(Current);
                 break;
             case WatchStreamCommand.AccessChanged:
-                _core.CheckPermissions(_setup.Published());
+                _core.CheckWatchers(_setup.Published());
                 break;
             case WatchStreamCommand.ProgressAt at:
                 _core.OnProgress(at.Revision, at.Periodic);

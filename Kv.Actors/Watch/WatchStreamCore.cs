@@ -41,6 +41,8 @@ public sealed class WatchStreamCore
     private readonly UnsyncedGroups _unsynced = new();
     private readonly List<WatchCursor> _touched = [];
     private AuthState _checkedAuth = AuthState.Empty;
+    private SkippedRevisions _skipped = SkippedRevisions.None;
+    private long _compactRevision;
     private long _nextId;
 
     /// <param name="limits">Bounds.</param>
@@ -82,7 +84,7 @@ public sealed class WatchStreamCore
     /// <summary>Whether the queue has reached its limit: watchers read history from then on, and the client's next request has to wait.</summary>
     public bool IsFull => _queue.IsFull(_watchers.Count);
 
-    /// <summary>Handles a create request; exactly one response is queued.</summary>
+    /// <summary>Handles a create request, and queues its response.</summary>
     /// <param name="spec">The requested watcher.</param>
     /// <param name="current">The store's published revision.</param>
     public void Create(WatchSpec spec, long current)
@@ -134,7 +136,11 @@ public sealed class WatchStreamCore
         var cursor = new WatchCursor(id, spec, next, WatchState.Unsynced);
         _watchers.Add(id, cursor);
         _queue.Add(WatchResponse.Created(id, current));
-        if (next > current)
+        if (_skipped.EndOfLoss(next) is { } end)
+        {
+            EndByCompaction(cursor, Math.Max(end, _compactRevision));
+        }
+        else if (next > current)
         {
             Join([cursor]);
         }
@@ -151,7 +157,7 @@ public sealed class WatchStreamCore
     {
         ArgumentNullException.ThrowIfNull(spec);
         ArgumentNullException.ThrowIfNull(published);
-        CheckPermissions(published);
+        CheckWatchers(published);
         if (WatchAccess.Denial(spec, published.Auth) is { } reason)
         {
             Refuse(reason, published.CurrentRevision);
@@ -159,6 +165,26 @@ public sealed class WatchStreamCore
         }
 
         Create(spec, published.CurrentRevision);
+    }
+
+    /// <summary>Ends the watchers that a root no longer allows: those without permission, and those that wait for a revision which it has skipped.</summary>
+    internal void CheckWatchers(IWatchHistory published)
+    {
+        CheckPermissions(published);
+        _compactRevision = published.CompactRevision;
+        if (published.Skipped == _skipped)
+        {
+            return;
+        }
+
+        _skipped = published.Skipped;
+        foreach (var cursor in _watchers.Values)
+        {
+            if (cursor.State != WatchState.Compacted && _skipped.EndOfLoss(cursor.Next) is { } end)
+            {
+                EndByCompaction(cursor, Math.Max(end, _compactRevision));
+            }
+        }
     }
 
     /// <summary>Ends the watchers whose user may not read their keys any more. One comparison when no permission has changed.</summary>
@@ -327,7 +353,7 @@ public sealed class WatchStreamCore
     /// <returns>Whether it stopped at the scan limit. If nothing is queued, call it again after other streams have had a turn.</returns>
     public bool ReadHistory(IWatchHistory history)
     {
-        CheckPermissions(history);
+        CheckWatchers(history);
         _unsynced.Merge(history.CurrentRevision);
         var scanBudget = _limits.CatchUpScan;                       // shared by all watchers, because a client may have thousands that start far back
         for (var turns = _unsynced.Count; turns > 0 && scanBudget > 0 && !IsFull; turns--)

@@ -411,7 +411,7 @@ public static class EtcdFlags
                     + "or --initial-cluster if the backup is from other machines."),
             Yes(
                 "restore-bump-revision", Bool, Backups, "kv.cluster.restore-bump-revision",
-                "A restore raises the revision and compacts the history, so that watchers reload."),
+                "A restore raises the revision, so that watchers which have seen lost writes reload."),
 
             Yes(
                 "unsafe-no-fsync", Bool, Safety, "kv.wal.unsafe-no-fsync",

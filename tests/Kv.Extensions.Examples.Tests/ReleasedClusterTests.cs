@@ -67,6 +67,7 @@ public sealed class ReleasedClusterTests
         await File.WriteAllTextAsync(Settings(server), "");
         (await Command.RunAsync("tar", ["-xzf", Path.Combine(folder, "repaired.tar.gz"), "-C", server.Scratch, name])).Succeeded();
         Directory.Move(Path.Combine(server.Scratch, name), server.DataDir);
+        new DataFiles(server.DataDir).PassForOriginal();
         return server;
     }
 }

@@ -86,10 +86,11 @@ public sealed class DataFormatTests
         Assert.Contains("It is a replica, and has every write until 2027-01-05T", preview, StringComparison.Ordinal);
 
         Directory.Move(Path.Combine(member.Scratch, "recovered"), member.DataDir);
+        new DataFiles(member.DataDir).PassForOriginal();
         await member.LaunchAsync();
         Assert.Equal("held\nvalue\n", await CtlAsync(member, "", "get", "held"));
         await member.RunAsync("refused etcdctl lease keep-alive --once $(etcdctl lease list | tail -1)");
-        Assert.Equal("", await CtlAsync(member, "", "get", "held"));
+        Assert.Equal("held\nvalue\n", await CtlAsync(member, "", "get", "held"));
     }
 
     [InteropFact("etcdctl", "curl", "tar")]
@@ -106,6 +107,24 @@ public sealed class DataFormatTests
             """);
         Assert.Equal("401 401 200", statuses.Trim());
         Assert.Equal("OK\n", await CtlAsync(member, "root:changed", "put", "more", "can be written"));
+    }
+
+    [InteropFact("etcdctl", "tar")]
+    public async Task Data_version_6_opens_with_its_skipped_revisions_and_the_history_around_them()
+    {
+        await using var member = KvServer.Prepare("one");
+        (await Command.RunAsync("tar", ["-xzf", Path.Combine(_formats, "format-2-version-6-skips.tar.gz"), "-C", member.Scratch])).Succeeded();
+        new DataFiles(member.DataDir).PassForOriginal();
+
+        await member.LaunchAsync();
+
+        var output = await member.RunAsync("""
+            last=$(etcdctl get k -w fields | sed -n 's/"ModRevision" : //p')
+            for revision in 2 $((last - 1)) $last; do etcdctl get k --rev=$revision --print-value-only; done
+            refused etcdctl get k --rev=3
+            refused etcdctl get k --rev=$((last - 2))
+            """);
+        Assert.Matches("(?s)^a\nb\nc\n.*Error: [^\n]*compacted.*Error: [^\n]*compacted", output);
     }
 
     /// <summary>Release 0.1.0 compresses the older of its two checkpoints when it is large.</summary>
@@ -181,6 +200,7 @@ public sealed class DataFormatTests
         var server = KvServer.Prepare(name, flags);
         (await Command.RunAsync("tar", ["-xzf", Path.Combine(format, $"{archive}.tar.gz"), "-C", server.Scratch, name])).Succeeded();
         Directory.Move(Path.Combine(server.Scratch, name), server.DataDir);
+        new DataFiles(server.DataDir).PassForOriginal();
         return server;
     }
 

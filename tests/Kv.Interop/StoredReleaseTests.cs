@@ -85,6 +85,7 @@ public sealed class StoredReleaseTests : IAsyncLifetime
     {
         var member = KvServer.Prepare(name, [$"--listen-peer-urls=http://{address}:23380", $"--initial-advertise-peer-urls=http://{address}:23380", .. flags]);
         Directory.Move(Path.Combine(_folder, name), member.DataDir);
+        new DataFiles(member.DataDir).PassForOriginal();
         return member;
     }
 }

@@ -291,20 +291,26 @@ internal sealed class SimRun
 
         var leader = Running().First().PublishedState.Current;
         IReadOnlyList<LeaseLog> leases = [.. _lessees.SelectMany(static lessee => lessee.Leases)];
-        var whole = _lost.Count == 0;            // otherwise watches and leases may refer to lost data
-        if (!whole && !_world.HasToldOfLoss && _faults.CanLossBeKnown)
+        var whole = _lost.Count == 0 && !_checker.Changes.HasJumps;    // otherwise watches and leases may refer to lost data
+        var dense = _checker.Changes.Dense;
+        if (_lost.Count > 0 && !_world.HasToldOfLoss && _faults.CanLossBeKnown)
         {
             throw new ViolationException("a majority lost acknowledged writes, and no member has logged it");
+        }
+
+        if (_lost.Count > 0 && _world.HasToldOfLoss && !_checker.Changes.HasJumps)
+        {
+            throw new ViolationException("a member knows that a majority lost acknowledged writes, and their revisions are used again");
         }
 
         var history = new RunHistory
         {
             Operations = whole
                 ? _history.Operations()
-                : [.. SurvivingHistory.Of(_history.Operations(), _lost, IsLeftBehind), .. leases.Select(static lease => lease.Expiry())],
+                : [.. SurvivingHistory.Of(_history.Operations(), _lost, IsLeftBehind).Select(dense.Of), .. leases.Select(static lease => lease.Expiry())],
             Watches = whole ? [.. _watchers.Select(static watcher => watcher.Log)] : [_checker.Changes.AsWatch(_history.Mark())],
             Leases = whole ? leases : [],
-            Members = [.. _world.Machines.Where(m => m.Process?.Node is not null && _world.IsMember(m)).Select(State)],
+            Members = [.. _world.Machines.Where(m => m.Process?.Node is not null && _world.IsMember(m)).Select(State).Select(dense.Of)],
             WatchersCaughtUp = true,
             Compactions = _world.Compactions,
             LeasesEndedBy = _history.Mark(),

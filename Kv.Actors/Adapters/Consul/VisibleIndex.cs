@@ -23,7 +23,7 @@ internal static class VisibleIndex
             var before = visible.Count;
             visible.AddRange(
                 range.Key.AsSpan().StartsWith(ConsulKeys.Session) ? SessionAccess.VisibleIn(view, range) : CatalogAccess.VisibleIn(view.Access, range));
-            floor = visible.Count == before ? view.Kv.CompactRevision : floor;
+            floor = visible.Count == before ? view.Kv.LastUnrecorded : floor;
         }
 
         return Math.Max(floor, QueryIndex.Of(visible, view.Root));

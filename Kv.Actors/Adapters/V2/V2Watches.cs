@@ -27,7 +27,8 @@ internal sealed class V2Watches(StoreClient store)
     public async Task<AdapterError?> WaitAsync(V2Request request, Func<long, Task> accepted, Func<V2Event, Task> send, CancellationToken cancel)
     {
         var kv = store.LocalState.Kv;
-        var clearedTo = Math.Max(kv.CompactRevision, store.Node.LostValuesEnd);
+        var skippedTo = kv.Skipped.EndOfLoss(request.WaitIndex) ?? 0;
+        var clearedTo = Math.Max(Math.Max(kv.CompactRevision, skippedTo), store.Node.LostValuesEnd);
         if (request.WaitIndex > 0 && request.WaitIndex <= clearedTo)
         {
             var cause = $"the requested history has been cleared [{clearedTo + 1}/{request.WaitIndex}]";

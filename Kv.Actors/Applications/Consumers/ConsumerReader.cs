@@ -126,6 +126,7 @@ internal sealed class ConsumerReader(ConsumerRun run, ConsumerPosition position)
             await _definition.Store.PauseAsync(_drainInterval, run.Ended);
         }
 
+        await run.EndIfRestoredAsync(missing);
         var cause = $"the history from revision {missing} on was compacted before it was read, or the store was restored";
         if (!_definition.ListAfterGap)
         {

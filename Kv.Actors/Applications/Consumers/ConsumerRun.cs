@@ -103,6 +103,21 @@ internal sealed class ConsumerRun(Consumer consumer, IOwnerLease lease, byte[] i
         return revision;
     }
 
+    /// <summary>Ends the run if a restore has left its reader behind, but not the stored position. Call it while nothing is uncommitted.</summary>
+    /// <param name="missing">The revision at which the reader cannot continue.</param>
+    /// <exception cref="OperationCanceledException">The run has ended. The next one continues from the stored position.</exception>
+    public async Task EndIfRestoredAsync(long missing)
+    {
+        var (found, revision) = await GetAsync(_definition.Keys.Position);
+        var isReverted = found[0]?.ModRevision != _storedAt;
+        var mayBeSkipped = _stored.Next < missing && missing <= revision;
+        if (isReverted || (mayBeSkipped && await IsCompactedAsync(missing) && await FindOldestAsync() < missing))
+        {
+            End();
+            throw new OperationCanceledException(Ended);
+        }
+    }
+
     /// <summary>Cancels the handler's token. The callbacks on it are the application's code, and the caller may be a member's supervisor.</summary>
     public void End()
     {
@@ -139,25 +154,13 @@ internal sealed class ConsumerRun(Consumer consumer, IOwnerLease lease, byte[] i
     {
         var first = _definition.IncludeExisting
             ? new ConsumerPosition(revision + 1, ListFrom: ConsumerReader.BeforeReset)
-            : new ConsumerPosition(await FindOldestAsync(revision));
+            : new ConsumerPosition(await FindOldestAsync());
         CreatedAt = await EnqueueAsync(new EventStoreWrite(), first);
         consumer.Progress.Opened(CreatedAt);
         return new ConsumerReader(this, first);
     }
 
-    /// <summary>Finds the first revision that the history has. The protocol has no call for that.</summary>
-    private async Task<long> FindOldestAsync(long newest)
-    {
-        var oldest = 1L;
-        while (oldest < newest)
-        {
-            var middle = oldest + ((newest - oldest) / 2);
-            var isCompacted = await IsCompactedAsync(middle);
-            (oldest, newest) = isCompacted ? (middle + 1, newest) : (oldest, middle);
-        }
-
-        return oldest;
-    }
+    private Task<long> FindOldestAsync() => _definition.RepeatAsync(() => _definition.Store.FindOldestAsync(_definition.Keys, Ended), Ended);
 
     private Task<bool> IsCompactedAsync(long revision) =>
         _definition.RepeatAsync(() => _definition.Store.IsCompactedAsync(_definition.Keys, revision, Ended), Ended);
@@ -243,7 +246,7 @@ internal sealed class ConsumerRun(Consumer consumer, IOwnerLease lease, byte[] i
     private async Task SaveIfCompactedAsync(QuietRevisions? quiet)
     {
         var usable = quiet?.Skip(_stored.Next) ?? _stored.Next;
-        if (_reader.QuietUpTo <= usable || !await IsCompactedAsync(usable))
+        if (_reader.QuietUpTo <= usable || !await IsCompactedAsync(usable) || await FindOldestAsync() <= usable)
         {
             return;
         }

@@ -27,8 +27,11 @@ internal interface IConsumerStore : IOwnerStore
     /// <returns>The revision; null if a condition was not true.</returns>
     Task<long?> CommitAsync(EventStoreWrite write);
 
-    /// <summary>Whether a compaction has passed a revision.</summary>
+    /// <summary>Whether a compaction has passed a revision, or a restore has skipped it.</summary>
     Task<bool> IsCompactedAsync(ConsumerKeys keys, long revision, CancellationToken cancel);
+
+    /// <summary>Finds the first revision whose changes the history has.</summary>
+    Task<long> FindOldestAsync(ConsumerKeys keys, CancellationToken cancel);
 
     /// <summary>Reads the first keys of a range, in a page of bounded size.</summary>
     Task<(KeyChange[] Entries, bool HasMore)> ListAsync(ConsumedRange range, CancellationToken cancel);

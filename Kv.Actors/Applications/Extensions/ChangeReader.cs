@@ -46,10 +46,10 @@ internal static class ChangeReader
     /// <summary>Whether the history holds all changes from a revision on.</summary>
     /// <remarks>
     /// The history is complete from the compact revision on. Earlier changes remain until the compaction has finished, so that a reader that keeps up misses
-    /// none. After a restore, the compaction counts as finished.
+    /// none. After a restore, the compaction counts as finished. A reader that has seen a skipped revision has seen lost writes.
     /// </remarks>
-    public static bool IsComplete(MvccRoot root, int index, long next) =>
-        next >= root.CompactRevision || (next > root.FinishedCompactRevision && index > 0 && root.History[index].ModRevision == next);
+    public static bool IsComplete(MvccRoot root, int index, long next) => root.Skipped.EndOfLoss(next) is null
+        && (next >= root.CompactRevision || (next > root.FinishedCompactRevision && index > 0 && root.History[index].ModRevision == next));
 
     private static KvChange[] Collect(MvccRoot root, KeyRange range, int from, long revision)
     {

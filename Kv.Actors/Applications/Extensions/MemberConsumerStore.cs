@@ -56,7 +56,10 @@ internal sealed class MemberConsumerStore(KvContext kv, ExtensionServices servic
     }
 
     public Task<bool> IsCompactedAsync(ConsumerKeys keys, long revision, CancellationToken cancel) =>
-        Task.FromResult(revision < services.PublishedState.Current.Kv.CompactRevision);
+        Task.FromResult(services.PublishedState.Current.Kv.IsCompacted(revision));
+
+    public Task<long> FindOldestAsync(ConsumerKeys keys, CancellationToken cancel) =>
+        Task.FromResult(Math.Max(1, services.PublishedState.Current.Kv.CompactRevision));
 
     public async Task<(KeyChange[] Entries, bool HasMore)> ListAsync(ConsumedRange range, CancellationToken cancel)
     {

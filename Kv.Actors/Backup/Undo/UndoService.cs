@@ -83,7 +83,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
             }
 
             using var old = opened.Value;
-            var isCompacted = plan.Revision < view.Kv.CompactRevision;
+            var isCompacted = view.Kv.IsCompacted(plan.Revision);
             var revision = isCompacted ? view.Kv.CurrentRevision : plan.Revision;
             var steps = Planner(scope, old, view.Root, revision).Steps(caller.Aborted);
             if (await ScanAsync(() => EventUndo.Check(scope, steps, view.Kv, plan.To)).ConfigureAwait(false) is { } refusal)
@@ -252,17 +252,18 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
             return new UndoError(UndoErrorKind.Invalid, $"revision {revision} does not exist yet: the current revision is {root.Kv.CurrentRevision}");
         }
 
-        if (revision >= root.Kv.CompactRevision)
+        if (!root.Kv.IsCompacted(revision))
         {
             return new OldState(new KeysAt(root.Kv, revision), null);
         }
 
         if (backup() is not { } states)
         {
+            var fate = root.Kv.Skipped.Contains(revision) ? "was lost when the cluster went back in time" : "has been compacted";
             return new UndoError(
                 UndoErrorKind.Unreachable,
-                $"revision {revision} has been compacted, and this member has no continuous backup (--backup-to); "
-                + $"the history begins at revision {root.Kv.CompactRevision}");
+                $"revision {revision} {fate}, and this member has no continuous backup (--backup-to); "
+                + $"the history begins at revision {Math.Max(1, root.Kv.CompactRevision)}");
         }
 
         if (!IsWritable(view, scope))                          // a rebuild costs as much as a restore

@@ -68,6 +68,9 @@ public sealed record IncarnationRecord(
     /// </summary>
     public ulong LossyTerm { get; init; }
 
+    /// <summary>The revision that the store has yet to be raised to, because acknowledged writes may be lost; 0 for none.</summary>
+    internal ulong NeededRevision { get; init; }
+
     /// <summary>
     /// After a graceful stop, the commit index in the log, beyond which the member has never served a write; otherwise 0. The next incarnation drops it.
     /// </summary>
@@ -124,6 +127,7 @@ public sealed record IncarnationRecord(
             LogFile = logFile,
             LeastLogForVote = isFirst ? default : previous?.LeastLogForVote ?? default,
             LossyTerm = isFirst ? 0 : previous?.LossyTerm ?? 0,
+            NeededRevision = isFirst ? 0 : previous?.NeededRevision ?? 0,
             Fences = previous?.Fences ?? ImmutableSortedDictionary<ulong, ulong>.Empty,
         };
     }
@@ -137,7 +141,7 @@ public sealed record IncarnationRecord(
     /// <summary>Whether both records are equal.</summary>
     public bool Equals(IncarnationRecord? other) =>
         other is not null && DirectoryMadeAt == other.DirectoryMadeAt && LogIncarnation == other.LogIncarnation
-            && LogFile == other.LogFile && Doubt == other.Doubt && StoppedAt == other.StoppedAt
+            && LogFile == other.LogFile && Doubt == other.Doubt && StoppedAt == other.StoppedAt && NeededRevision == other.NeededRevision
         && LeastLogForVote == other.LeastLogForVote && LossyTerm == other.LossyTerm && Incarnations.AsSpan().SequenceEqual(other.Incarnations.AsSpan())
         && Fences.SequenceEqual(other.Fences) && Peers.Count == other.Peers.Count
         && Peers.All(peer => other.Peers.TryGetValue(peer.Key, out var incarnations) && incarnations.AsSpan().SequenceEqual(peer.Value.AsSpan()));

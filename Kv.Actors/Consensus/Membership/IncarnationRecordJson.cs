@@ -10,7 +10,7 @@ namespace Kv.Actors.Membership;
 /// <remarks><code>
 ///  {"file":[1765990512123456789,0],"runs":[1765990512000,1765990513000],"directory":639015873130000000,"log":1765990513000,"log-file":[1765990512123450000,0],
 ///   "doubt":"…","least-log-for-vote":[3,120],"lossy-term":4,"stopped-at":131,"fences":{"8211f1d0f64f3269":1765990500300},
-///   "peers":{"8211f1d0f64f3269":[1765990500000]}}
+///   "needed-revision":3103200000000,"peers":{"8211f1d0f64f3269":[1765990500000]}}
 /// </code>
 /// <c>file</c> identifies the file that the record was written to, and <c>log-file</c> the file next to the log, each by creation time and inode. Earlier
 /// releases omit both fields. Those up to 0.4.0 ignore <c>stopped-at</c> and <c>fences</c>, and drop them when they start.
@@ -46,6 +46,11 @@ public static class IncarnationRecordJson
             if (record.LossyTerm > 0)
             {
                 json.WriteNumber("lossy-term", record.LossyTerm);
+            }
+
+            if (record.NeededRevision > 0)
+            {
+                json.WriteNumber("needed-revision", record.NeededRevision);
             }
 
             if (record.StoppedAt > 0)
@@ -93,6 +98,7 @@ public static class IncarnationRecordJson
             LogIncarnation = NumberOrZero(read, "log", "run number"),
             LogFile = Identity(read, "log-file"),
             LossyTerm = NumberOrZero(read, "lossy-term", "term"),
+            NeededRevision = NumberOrZero(read, "needed-revision", "revision"),
             StoppedAt = NumberOrZero(read, "stopped-at", "index"),
             Fences = Fences(read),
             LeastLogForVote = MemberJson.Field(read, "least-log-for-vote", JsonValueKind.Array) is { } least ? Position(least) : default,

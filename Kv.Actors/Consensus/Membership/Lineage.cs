@@ -60,10 +60,14 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// </summary>
     public ImmutableArray<LineageFork> Forks { get; init; } = [];
 
-    /// <summary>
-    /// The revision that the store is raised to and compacted at when the lineage begins: <see cref="RevisionAbove"/>. 0 leaves the store as it is.
-    /// </summary>
+    /// <summary>The revision that the store is raised to when the lineage begins: <see cref="RevisionAbove"/>. 0 leaves the store as it is.</summary>
     public long FirstRevision { get; init; }
+
+    /// <summary>Whether the revisions before <see cref="FirstRevision"/> are only skipped, so that the older history stays. Since data version 6.</summary>
+    public bool KeepsHistory { get; init; }
+
+    /// <summary>Whether the store is compacted at <see cref="FirstRevision"/>.</summary>
+    public bool CompactsHistory => FirstRevision > 0 && !KeepsHistory;
 
     /// <summary>The cluster's id, which a restore on the same machines keeps; 0 while the lineage is pending.</summary>
     public ClusterId Cluster { get; init; }
@@ -82,7 +86,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Whether an automatic restore has started it on machines that the backup lists. A machine that is down may then have newer data.</summary>
     public bool MayHideNewerData { get; init; }
 
-    /// <summary>Whether it continues from a replica, so that the leases which it begins with cannot be renewed. Since data version 5.</summary>
+    /// <summary>Whether the leases that it begins with cannot be renewed, because their holders may have lost writes. Since release 0.5.0.</summary>
     public bool InheritsLeases { get; init; }
 
     /// <summary>Whether all initial members must have started before this lineage elects a leader.</summary>
@@ -120,6 +124,29 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
         var byClock = 100 * Math.Clamp(now - Epoch, 0, MaxAge);
         return byClock > highest ? byClock : highest + RevisionMargin;
     }
+
+    /// <summary>Returns a copy of this lineage that begins from a state which may lack acknowledged writes.</summary>
+    /// <param name="highest">The highest revision known; null if the operator keeps the revision.</param>
+    /// <param name="now">Unix milliseconds.</param>
+    /// <param name="keepsHistory">Whether the history fits into memory, and no client has seen its revisions with other changes.</param>
+    public Lineage GoingBack(long? highest, long now, bool keepsHistory) => this with
+    {
+        FirstRevision = highest is { } known ? RevisionAbove(known, now) : 0,
+        KeepsHistory = highest is not null && keepsHistory,
+        InheritsLeases = true,
+    };
+
+    /// <summary>Whether clients may have seen a state's revisions with other changes, so that its history would mislead their watches.</summary>
+    /// <param name="served">The lineages that are known to have served in its place.</param>
+    /// <param name="state">The state's lineage.</param>
+    /// <param name="revision">The state's revision.</param>
+    public static bool HaveReused(IEnumerable<Lineage> served, Lineage state, long revision) => served.Any(other =>
+    {
+        var isSameOrOlder = other.Id == state.Id || state.Ancestors.Contains(other.Id);
+        var isRelated = other.Ancestors.Contains(state.Id) || other.Ancestors.Intersect(state.Ancestors).Any();
+        var hasSkippedThem = isRelated && other.FirstRevision > revision;
+        return other.Id != 0 && !isSameOrOlder && !hasSkippedThem;
+    });
 
     /// <summary>Computes a term for the first election that is higher than any term of earlier lineages; 0 if the terms simply continue.</summary>
     /// <remarks>Clients such as Patroni ignore a member whose term is below one that they have seen with the same cluster id.</remarks>
@@ -181,7 +208,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
             && (Tag, Origin, FirstRevision, Cluster, CreatedAt, Token) == (
                 other.Tag, other.Origin, other.FirstRevision, other.Cluster, other.CreatedAt, other.Token)
         && Ancestors.SequenceEqual(other.Ancestors) && Forks.SequenceEqual(other.Forks) && MayHideNewerData == other.MayHideNewerData
-        && InheritsLeases == other.InheritsLeases;
+        && (InheritsLeases, KeepsHistory) == (other.InheritsLeases, other.KeepsHistory);
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Id, Basis);

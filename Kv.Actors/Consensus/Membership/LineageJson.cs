@@ -10,7 +10,8 @@ namespace Kv.Actors.Membership;
 ///  {"id":"9e6f0c1d22b4a870","origin":3,"basis":"4be1f00a3c5d7e21","ancestors":["5c0d9a7713f2e684"],"firstRevision":3103200000000,
 ///   "cluster":"cdf818194e3a8c32","createdAt":1798257600000,"token":"etcd-cluster"}
 /// </code>
-/// It may also have <c>"forks":[{"lineage":"5c0d9a7713f2e684","revision":1234}]</c>, <c>"mayHideNewerData":true</c> and <c>"inheritsLeases":true</c>.
+/// It may also have <c>"forks":[{"lineage":"5c0d9a7713f2e684","revision":1234}]</c>, <c>"mayHideNewerData":true</c>, <c>"inheritsLeases":true</c> and
+/// <c>"keepsHistory":true</c>.
 /// A fork may have <c>"index"</c>, <c>"time"</c> and <c>"servedAt"</c>, which release 0.2.0 ignores.
 /// </remarks>
 internal static class LineageJson
@@ -50,6 +51,11 @@ internal static class LineageJson
             json.WriteBoolean("inheritsLeases", true);
         }
 
+        if (lineage.KeepsHistory)
+        {
+            json.WriteBoolean("keepsHistory", true);
+        }
+
         if (!lineage.Forks.IsEmpty)
         {
             json.WriteStartArray("forks");
@@ -80,6 +86,7 @@ internal static class LineageJson
             Forks = MemberJson.Field(json, "forks", JsonValueKind.Array) is { } forks ? [.. forks.EnumerateArray().Select(Fork)] : [],
             MayHideNewerData = MemberJson.Field(json, "mayHideNewerData", JsonValueKind.True, JsonValueKind.False) is { ValueKind: JsonValueKind.True },
             InheritsLeases = MemberJson.Flag(json, "inheritsLeases") ?? false,
+            KeepsHistory = MemberJson.Flag(json, "keepsHistory") ?? false,
             FirstRevision = Number(json, "firstRevision"),
             Cluster = new ClusterId(Id(MemberJson.Field(json, "cluster", JsonValueKind.String))),
             CreatedAt = Number(json, "createdAt"),

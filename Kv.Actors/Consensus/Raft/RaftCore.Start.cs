@@ -152,6 +152,28 @@ public sealed partial class RaftCore
         return [.. others];
     }
 
+    /// <summary>Whether another node may be a voter at the end of the log. Between <see cref="Replay"/> and <see cref="ForceAlone()"/>.</summary>
+    /// <remarks>The removals of a forced start that has ended before its election do not count. Only forced changes have no request id.</remarks>
+    internal bool HasOtherVoters()
+    {
+        var voters = _peers.Conf.AllVoters.ToHashSet();
+        for (var index = _log.FirstIndex; index <= _log.LastIndex; index++)
+        {
+            var entry = _log[index];
+            var change = entry.Type == EntryType.ConfChange ? RaftWire.DecodeConfChange(entry.Data) : null;
+            if (change is { Type: ConfChangeType.AddNode })
+            {
+                voters.Add(change.NodeId);
+            }
+            else if (change is { Type: ConfChangeType.RemoveNode } && (change.Id != 0 || entry.Term < _log.LastTerm))
+            {
+                voters.Remove(change.NodeId);
+            }
+        }
+
+        return voters.Any(voter => voter != _id && voter != RaftConfig.None);
+    }
+
     /// <summary>
     /// Counts the whole log as committed. Between <see cref="Replay"/> and <see cref="Start"/>, on a node that will never rejoin its cluster.
     /// </summary>

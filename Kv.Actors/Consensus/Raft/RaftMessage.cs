@@ -58,6 +58,12 @@ public abstract record RaftMessage
         /// <summary>The <see cref="Number"/> of the last handshake that the sender has received from <see cref="AnswersIncarnation"/>.</summary>
         internal ulong AnswersNumber { get; init; }
 
+        /// <summary>The sender's <see cref="RollbackDetector.NeededRevision"/>.</summary>
+        internal ulong NeededRevision { get; init; }
+
+        /// <summary>Whether the sender can skip revisions without a compaction; false up to release 0.5.0.</summary>
+        internal bool CanKeepHistory { get; init; }
+
         /// <summary>The voters, as far as the sender has applied its log.</summary>
         public ImmutableArray<ulong> Voters { get; init; } = [];
 

@@ -57,6 +57,8 @@ public static partial class RaftWire
                 writer.Number(13, m.Number);
                 writer.Number(14, m.AnswersNumber);
                 WritePacked(ref writer, 15, m.SavedFences);
+                writer.Number(16, m.NeededRevision);
+                writer.Flag(17, m.CanKeepHistory);
                 break;
             case RaftMessage.InstallSnapshot m:
                 writer.Nested(1, Size(m.Meta));
@@ -176,7 +178,8 @@ public static partial class RaftWire
                     + ProtoWriter.Size(4, m.Commit) + ProtoWriter.Size(5, m.InDoubt ? 1UL : 0) + PackedSize(6, m.KnownIncarnations)
                     + ProtoWriter.Size(7, m.KnownMatch) + TermsSize(8, m.Terms) + ProtoWriter.Size(9, m.WantsAnswer ? 1UL : 0)
                     + PackedSize(10, m.Voters) + ProtoWriter.Size(11, m.Mark) + ProtoWriter.Size(12, m.Fence)
-                    + ProtoWriter.Size(13, m.Number) + ProtoWriter.Size(14, m.AnswersNumber) + PackedSize(15, m.SavedFences);
+                    + ProtoWriter.Size(13, m.Number) + ProtoWriter.Size(14, m.AnswersNumber) + PackedSize(15, m.SavedFences)
+                    + ProtoWriter.Size(16, m.NeededRevision) + ProtoWriter.Size(17, m.CanKeepHistory ? 1UL : 0);
             case RaftMessage.InstallSnapshot m: return ProtoWriter.NestedSize(1, Size(m.Meta));
             default:
                 var n = FieldsOf(message);
@@ -249,7 +252,8 @@ public static partial class RaftWire
         var reader = new ProtoReader(body);
         Fields n = default;
         var (inDoubt, wantsAnswer, incarnations, voters) = (false, false, new List<ulong>(), new List<ulong>());
-        ulong fence = 0, number = 0, answersNumber = 0;
+        ulong fence = 0, number = 0, answersNumber = 0, neededRevision = 0;
+        var canKeepHistory = false;
         List<ulong> savedFences = [];
         List<TermStart>? terms = null;
         while (reader.NextField() is > 0 and var field)
@@ -271,6 +275,8 @@ public static partial class RaftWire
                 case 13: number = reader.Number(); break;
                 case 14: answersNumber = reader.Number(); break;
                 case 15: reader.Numbers(savedFences); break;
+                case 16: neededRevision = reader.Number(); break;
+                case 17: canKeepHistory = reader.Flag(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -287,6 +293,8 @@ public static partial class RaftWire
             SavedFences = [.. savedFences],
             Number = number,
             AnswersNumber = answersNumber,
+            NeededRevision = neededRevision,
+            CanKeepHistory = canKeepHistory,
         };
     }
 

@@ -132,7 +132,7 @@ internal sealed partial class RollbackDetector(ulong id, IncarnationRecord recor
 
             var peer = Of(member);
             var wantsAnswer = asksAgain || peer.IsAnother || !peer.KnowsUs || !KnowsFences(peer) || (_fence != 0 && !HasFence(member));
-            if (wantsAnswer || peer.ToldMark != _mark || peer.ToldVouches != vouches)
+            if (wantsAnswer || peer.ToldMark != _mark || peer.ToldVouches != vouches || peer.ToldRevision < NeededRevision)
             {
                 (due ??= []).Add(CreateHandshake(core, member, peer, wantsAnswer));
             }
@@ -237,6 +237,7 @@ internal sealed partial class RollbackDetector(ulong id, IncarnationRecord recor
             return null;
         }
 
+        Need(message.NeededRevision);
         var forgotten = message.KnownIncarnations.Where(IsForgotten).ToList();
         if (Doubt == IncarnationRecord.FirstStart && forgotten.Count > 0 && core.Log.LastTerm <= 1)
         {
@@ -345,7 +346,7 @@ internal sealed partial class RollbackDetector(ulong id, IncarnationRecord recor
         var hasMajorityForgotten = voters.Count > 0 && HasMajorityForgotten(heard, all.Length);
         var term = heard.Select(static peer => peer.Term).Append(core.Term).Max();
         var (lastTerm, lastIndex) = heard.Select(static peer => (peer.LastTerm, peer.LastIndex)).Append((core.Log.LastTerm, core.Log.LastIndex)).Max();
-        isLossy = hasMajorityForgotten && lastTerm > 1;        // term 1 has only the entries that create the cluster
+        isLossy = hasMajorityForgotten && all.Contains(id) && lastTerm > 1;    // term 1 has only the entries that create the cluster
         if (isLossy && isVoterMissing)
         {
             term += SkippedTerms;
@@ -422,6 +423,7 @@ internal sealed partial class RollbackDetector(ulong id, IncarnationRecord recor
             Doubt = Doubt ?? (core.IsResumptionDurable ? null : _lastDoubt),
             LeastLogForVote = core.LeastLogForVote,
             LossyTerm = IsLossy(core) ? _lossyEnd.Term : 0,
+            NeededRevision = NeededRevision,
             Fences = _fences,
             Peers = record.Peers.SetItems(
                 _peers.Where(static peer => !peer.Value.Incarnations.IsEmpty).Select(static peer => KeyValuePair.Create(peer.Key, peer.Value.Incarnations))),
@@ -437,7 +439,7 @@ internal sealed partial class RollbackDetector(ulong id, IncarnationRecord recor
 
     private RaftMessage.Handshake CreateHandshake(RaftCore core, ulong member, Peer peer, bool wantsAnswer)
     {
-        (peer.ToldMark, peer.ToldVouches) = (_mark, Vouches(core));
+        (peer.ToldMark, peer.ToldVouches, peer.ToldRevision) = (_mark, Vouches(core), NeededRevision);
         return new(
             peer.Incarnation, core.Log.Stable, core.Log.StableTerm, core.Log.Committed, !peer.ToldVouches, peer.Incarnations, peer.KnownMatch, core.Log.Terms)
         {
@@ -451,6 +453,8 @@ internal sealed partial class RollbackDetector(ulong id, IncarnationRecord recor
             Number = ++_handshakes,
             AnswersNumber = peer.Latest?.Number ?? 0,
             WantsAnswer = wantsAnswer,
+            NeededRevision = NeededRevision,
+            CanKeepHistory = CanKeepHistory,
             Voters = core.ConfState.AllVoters,
         };
     }
@@ -486,6 +490,9 @@ internal sealed partial class RollbackDetector(ulong id, IncarnationRecord recor
 
         /// <summary>Whether the other was last told that this member remembers all its promises.</summary>
         public bool ToldVouches { get; set; }
+
+        /// <summary>The last <see cref="NeededRevision"/> that was sent to the other.</summary>
+        public ulong ToldRevision { get; set; }
 
         public string? Conflict { get; set; }
 

@@ -33,7 +33,8 @@ internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
         if (!IsCommitted(root, Own) && Next(root) is { } next)
         {
             var entry = new LineageSet { Lineage = next.ToJson(), Replaces = root.Lineage.Id };
-            if (await setup.Proposer.PublishAsync(() => new InternalRaftRequest { LineageSet = entry }).ConfigureAwait(false) is var error and not KvError.None)
+            var error = await setup.Proposer.PublishAsync(() => RequestOf(entry, next.KeepsHistory)).ConfigureAwait(false);
+            if (error != KvError.None)
             {
                 return error;
             }
@@ -51,6 +52,9 @@ internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
 
         return KvError.None;
     }
+
+    private static InternalRaftRequest RequestOf(LineageSet entry, bool keepsHistory) =>
+        keepsHistory ? new InternalRaftRequest { LineageWithHistory = entry } : new InternalRaftRequest { LineageSet = entry };
 
     private static bool IsCommitted(StoreRoot root, Lineage own) => root.Lineage.Id != 0 && own.Matches(root.Lineage.Tag);
 
@@ -84,6 +88,7 @@ internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
             CreatedAt = Math.Max(0, setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds()),
             Cluster = setup.Identity.Cluster,
             Token = token,
+            KeepsHistory = next.KeepsHistory && setup.Member.CanPeersKeepHistory,
         };
     }
 

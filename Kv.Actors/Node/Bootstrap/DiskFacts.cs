@@ -46,7 +46,11 @@ internal sealed record DiskFacts
     /// <param name="After">The last event that the log may lack, because a checkpoint contains it.</param>
     /// <param name="LacksIdentity">Whether a forced start found data but no identity, so that the flags have to name the member.</param>
     /// <param name="Failure">Why the log or the checkpoints cannot be used; null if they can.</param>
-    public sealed record OpenedLog(long After = 0, bool LacksIdentity = false, StorageException? Failure = null);
+    public sealed record OpenedLog(long After = 0, bool LacksIdentity = false, StorageException? Failure = null)
+    {
+        /// <summary>Whether a forced start has given up an unusable log, and with it the writes after the newest checkpoint.</summary>
+        public bool IsReplaced { get; init; }
+    }
 
     /// <summary>The backup to restore.</summary>
     /// <param name="Plan">The backup and the cluster that it creates; null if no backup can be used.</param>

@@ -73,7 +73,7 @@ internal static class EtcdDataMigration
             var last = wal.Entries.Count > 0 ? wal.Entries[^1] : new EtcdEntry(wal.SnapshotIndex, wal.SnapshotTerm, false, false);
             var index = Math.Max(1, Math.Max(last.Index, metadata.ConsistentIndex));
             var term = Math.Max(1, last.Term);
-            var keys = InitialKeys.InDatabase(disk, database, reader, settings.StoreFiles, discardsHistory: false);
+            var keys = InitialKeys.InDatabase(disk, database, reader, settings.StoreFiles, mayDiscardHistory: false);
             var checkpoint = InitialCheckpoint.Create(source, identity, isRestored, index, term, wal.Term, keys);
             using var held = disk.Lock($"{path}/member/lock");     // another start of this service may have been faster
             if (!DataDirectory.IsEtcds(disk, path))

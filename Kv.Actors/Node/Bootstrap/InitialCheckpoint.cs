@@ -87,7 +87,7 @@ internal sealed class InitialCheckpoint
             return (machine, TermHistory.NumberOf(machine.Root.Lineage.Id, position.Election, position.Index));
         }
 
-        if (!keys.SkipsHistory)
+        if (!keys.DiscardsHistory)
         {
             var machine = Restore(loaded: null);
             return (machine, DatabaseHash.Compute(machine.Root));

@@ -18,13 +18,13 @@ internal sealed record InitialKeys(StoreFileLimits Limits)
     /// <summary>The state of a continuous backup, which has the keys; null for a database.</summary>
     public RebuiltState? Rebuilt { get; private init; }
 
-    /// <summary>Whether only the newest version of each key is loaded.</summary>
-    public bool SkipsHistory { get; private init; }
+    /// <summary>Whether the history does not fit, so that the cluster has to compact it. Of a database, only the newest versions are loaded.</summary>
+    public bool DiscardsHistory { get; private init; }
 
-    /// <summary>Checks the keys of a database. If their history does not fit and will be discarded, it is skipped.</summary>
-    /// <param name="discardsHistory">Whether the new cluster begins with a compaction.</param>
+    /// <summary>Checks the keys of a database. If their history does not fit and may be discarded, it is skipped.</summary>
+    /// <param name="mayDiscardHistory">Whether the new cluster may begin with a compaction.</param>
     /// <exception cref="KeysDoNotFitException">The member could not write with these keys.</exception>
-    public static InitialKeys InDatabase(IDisk disk, string path, BoltReader reader, StoreFileLimits limits, bool discardsHistory)
+    public static InitialKeys InDatabase(IDisk disk, string path, BoltReader reader, StoreFileLimits limits, bool mayDiscardHistory)
     {
         var capacity = limits.Keys;
         var keys = new InitialKeys(limits) { Values = new ValuePlacement(disk, limits.MemoryBytes).Open(path, reader.Bytes) };
@@ -41,23 +41,24 @@ internal sealed record InitialKeys(StoreFileLimits Limits)
         }
 
         // During a takeover the other cluster decides about compactions. Keys that are deleted later take memory until the load reaches their tombstones.
-        var maySkip = discardsHistory && !TakeoverState.FromJson(EtcdSchema.ReadMetadata(source).TakeoverJson).IsActive;
+        var maySkip = mayDiscardHistory && !TakeoverState.FromJson(EtcdSchema.ReadMetadata(source).TakeoverJson).IsActive;
         Require(capacity, maySkip ? Math.Max(census.LiveBytes, census.PeakLiveBytes * 2 / 3) : census.Bytes);
-        return keys with { SkipsHistory = true };
+        return keys with { DiscardsHistory = true };
     }
 
     /// <summary>Checks the keys of a continuous backup. Its history is loaded already, because the replay of its log may read it.</summary>
     /// <exception cref="KeysDoNotFitException">The member could not write with these keys.</exception>
-    public static InitialKeys Of(RebuiltState rebuilt, StoreFileLimits limits, bool discardsHistory)
+    public static InitialKeys Of(RebuiltState rebuilt, StoreFileLimits limits, bool mayDiscardHistory)
     {
         var (capacity, root) = (limits.Keys, rebuilt.Root.Kv);
-        if (root.Stats.KeyMemoryBytes >= capacity.LimitBytes && !capacity.Covers(rebuilt.Root.Members))
+        var isTooLarge = root.Stats.KeyMemoryBytes >= capacity.LimitBytes && !capacity.Covers(rebuilt.Root.Members);
+        if (isTooLarge)
         {
             var live = root.LiveAt(KeyRange.All, root.CurrentRevision);
-            Require(capacity, discardsHistory ? live.Sum(static key => KeyMemory.OfSlot(key) + KeyMemory.OfVersion(key)) : root.Stats.KeyMemoryBytes);
+            Require(capacity, mayDiscardHistory ? live.Sum(static key => KeyMemory.OfSlot(key) + KeyMemory.OfVersion(key)) : root.Stats.KeyMemoryBytes);
         }
 
-        return new InitialKeys(limits) { Rebuilt = rebuilt };
+        return new InitialKeys(limits) { Rebuilt = rebuilt, DiscardsHistory = isTooLarge };
     }
 
     private static void Require(KeyCapacity capacity, long keyBytes)

@@ -153,7 +153,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         var log = _facts.Log!;
         BeginIncarnation(isFirst: plan.Identity?.Log is null && !log.LacksIdentity);
         var identity = plan.ForcesNewCluster ? Force(plan.Identity) : plan.Identity!;
-        return new Outcome(identity, log.After) { Stored = plan.Identity };
+        return new Outcome(identity, log.After) { Stored = plan.Identity, Doubt = log.IsReplaced ? "its log was unusable" : null };
     }
 
     /// <summary>Returns the identity of a forced start. If none is stored, it comes from the flags, or is a dummy for a read-only copy.</summary>

@@ -1,4 +1,3 @@
-using Kv.Actors.Apply;
 using Kv.Actors.Backups;
 using Kv.Actors.Membership;
 using Kv.Actors.Replication;
@@ -62,6 +61,7 @@ internal sealed class RestoredBackup
         var path = plan.Backup.Path;
         var initial = plan.Initial ?? throw new ArgumentException(plan.WhyNotHere, nameof(plan));
         InitialCheckpoint checkpoint;
+        InitialKeys keys;
         try
         {
             var rebuilt = plan.Continuous?.State;
@@ -74,8 +74,8 @@ internal sealed class RestoredBackup
             using var reader = rebuilt?.OpenMetadata() ?? new BoltReader(BoltSource.From(file.Open(path, DiskOpen.Read)));
             var source = new BoltBucketSource(reader);
             var index = Math.Max(1, EtcdSchema.ReadMetadata(source).ConsistentIndex);
-            var discardsHistory = seenRevision is not null;
-            var keys = rebuilt is null ? InitialKeys.InDatabase(file, path, reader, limits, discardsHistory) : InitialKeys.Of(rebuilt, limits, discardsHistory);
+            var mayDiscard = seenRevision is not null;
+            keys = rebuilt is null ? InitialKeys.InDatabase(file, path, reader, limits, mayDiscard) : InitialKeys.Of(rebuilt, limits, mayDiscard);
             checkpoint = InitialCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1, keys);
         }
         catch (Exception unreadable) when (unreadable is DamagedFileException or KeysDoNotFitException)
@@ -90,11 +90,13 @@ internal sealed class RestoredBackup
         var now = clock.GetUtcNow().ToUnixTimeMilliseconds();
         var lineage = new Lineage(0, origin, checkpoint.Basis)
         {
-            FirstRevision = seenRevision is null ? 0 : Lineage.RevisionAbove(highest, now),
             Token = plan.Token,
             MayHideNewerData = origin == LineageOrigin.RestoreAtStart
                 && plan.Members.Any(member => plan.Backup.Members.All.Any(earlier => earlier.IsAt(member.PeerUrls))),
         };
+        var written = plan.Current is { Revision: 1 } ? [] : replaced;         // all lineages agree on the empty store
+        var isMisleading = Lineage.HaveReused(written.Concat(givenUp.Select(static newer => newer.Lineage)), saved, revision);
+        lineage = lineage.GoingBack(seenRevision is null ? null : highest, now, keepsHistory: !keys.DiscardsHistory && !isMisleading);
         var seenAt = Math.Max(0, plan.SearchedAt ?? now);
         var restored = plan.Backup with { Lineage = saved, Revision = revision };
         lineage = lineage.Replacing(replaced).Replacing(saved, restored.ToFork(seenAt));
@@ -107,11 +109,6 @@ internal sealed class RestoredBackup
 
         return new RestoredBackup(initial with { Lineage = lineage, BackupSecret = RestoreSecret.Of(checkpoint.Root.Auth) }, checkpoint);
     }
-
-    /// <summary>Returns the same backup with <see cref="Lineage.InheritsLeases"/>, unless an older release could restore it too.</summary>
-    public RestoredBackup WithInheritedLeases() => Root.DataVersion >= DataVersion.HasReplicas
-        ? new RestoredBackup(Identity with { Lineage = Identity.Lineage with { InheritsLeases = true } }, _checkpoint)
-        : this;
 
     /// <summary>Writes the member's first checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock) => _checkpoint.Save(disk, directory, clock);

@@ -119,7 +119,7 @@ internal static class StorageVerifier
             SetAsideData.SetLogAside(storage.Disk, directory);
             storage.Log = WalJournal.OpenLog(system, config, null);
             Warn(system, lost, $"this member continues from its newest checkpoint, of event {newest}, and later writes are lost");
-            return new DiskFacts.OpenedLog(newest, LacksIdentity: identity is null);
+            return new DiskFacts.OpenedLog(newest, LacksIdentity: identity is null) { IsReplaced = true };
         }
     }
 

@@ -1,8 +1,6 @@
 using Akka.Actor;
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
-using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Actors.Protos.Internal;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 using Kv.Actors.State;
@@ -132,7 +130,6 @@ public sealed class LeaseClient
 
             if (Keys.IsInherited(lease))
             {
-                _ = RevokeInheritedAsync(lease);
                 batch.Ended.Add(lease);
                 continue;
             }
@@ -269,20 +266,12 @@ public sealed class LeaseClient
         }
     }
 
-    /// <summary>Answers the renewal of a lease that <see cref="LeaseInfo.IsInherited"/>, once its keys are deleted.</summary>
-    private async Task<KeepAliveReply> RevokeInheritedAsync(LeaseId lease)
-    {
-        var request = new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } };
-        var revoked = await _setup.Proposer.ProposeOwnAsync<LeaseRevokeResponse>(request, _setup.Member.Status.Raft.Term).ConfigureAwait(false);
-        var isGone = revoked.Error is KvError.None or KvError.LeaseNotFound;
-        return new KeepAliveReply(isGone ? KvError.None : KvError.NotPrimaryLessor, 0);
-    }
-
     private ValueTask<KeepAliveReply> RenewAsync(LeaseId lease)
     {
+        // The keys stay until the lease expires, because its holder may need that long to notice.
         if (Keys.IsInherited(lease))
         {
-            return new ValueTask<KeepAliveReply>(RevokeInheritedAsync(lease));
+            return ValueTask.FromResult(new KeepAliveReply(KvError.None, 0));
         }
 
         // The actor learns of applied changes by message. Until it has handled them, only a message to it gets the right answer.

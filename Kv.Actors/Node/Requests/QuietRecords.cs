@@ -18,7 +18,7 @@ internal static class QuietRecords
     /// <remarks>It writes all records if it writes one. Otherwise each record would outdate another, and periodic compactions would never end.</remarks>
     public static TxnRequest? Before(MvccRoot kv, AuthState auth, long compaction)
     {
-        if (kv.IsPartial || compaction <= kv.CompactRevision || compaction > kv.CurrentRevision)
+        if (kv.IsPartial || compaction <= kv.CompactRevision || compaction > kv.CurrentRevision || kv.Skipped.EndOfLoss(compaction) is not null)
         {
             return null;
         }

@@ -30,11 +30,14 @@ public static class DataVersion
     /// <summary>From this version on, the state has tenants. Only the first tenant brings it into force, so other clusters can still go back.</summary>
     internal const int HasTenants = 4;
 
-    /// <summary>From this version on, learners may be replicas, and leases may be inherited. Only the first replica brings it into force.</summary>
+    /// <summary>From this version on, learners may be replicas. Only the first replica brings it into force.</summary>
     internal const int HasReplicas = 5;
 
     /// <summary>From this version on, the state has logouts and the members' root passwords. Only the first of either brings it into force.</summary>
     internal const int HasLogouts = 6;
+
+    /// <summary>From this version on, the store may have skipped revisions without compacting them. Going back in time brings it into force.</summary>
+    internal const int SkipsRevisions = 6;
 
     /// <summary>The version that a member publishes. Before the first tenant or replica, the members are asked directly whether they support it.</summary>
     internal const int Published = HasLineage;

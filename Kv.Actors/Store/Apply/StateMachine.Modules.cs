@@ -39,6 +39,8 @@ internal sealed partial class StateMachine : IModuleHost
 
     bool IModuleHost.Grant(LeaseId lease, long ttlSeconds) => Grant(new LeaseGrantRequest { ID = lease.Value, TTL = ttlSeconds }).Error == KvError.None;
 
+    bool IModuleHost.IsInherited(LeaseId lease) => _leases.IsInherited(lease);
+
     void IModuleHost.Revoke(LeaseId lease) => Revoke(lease);
 
     void IModuleHost.Emit(object moduleEvent)

@@ -61,7 +61,7 @@ internal sealed partial class StateMachine
             return new ApplyResult(null, KvError.FutureRev);
         }
 
-        if (release.Revision <= _tenants.CompactedBy(tenant))
+        if (release.Revision <= _tenants.CompactedBy(tenant) || Store.Skipped.EndOfLoss(release.Revision) is not null)
         {
             return new ApplyResult(null, KvError.Compacted);
         }

@@ -190,8 +190,11 @@ internal sealed partial class StateMachine
                 SetReplica(request.ReplicaSet);
                 return new ApplyResult(new EmptyResponse(), KvError.None);
             case InternalRaftRequest.BodyOneofCase.LineageSet:
-                Begin(request.LineageSet);
-                return new ApplyResult(new EmptyResponse(), KvError.None);
+                return Begin(request.LineageSet);
+            case InternalRaftRequest.BodyOneofCase.LineageWithHistory:
+                return Begin(request.LineageWithHistory);
+            case InternalRaftRequest.BodyOneofCase.WritesLost:
+                return Continue(request.WritesLost);
             case InternalRaftRequest.BodyOneofCase.Takeover:
                 var misfit = _takeover.Apply(request.Takeover, request.Header.Id, ref _auth);
                 return new ApplyResult(misfit == KvError.None ? new EmptyResponse() : null, misfit);
@@ -278,6 +281,7 @@ internal sealed partial class StateMachine
     {
         ArgumentNullException.ThrowIfNull(meta);
         var metadata = keysAreLoaded ? EtcdSchema.ReadMetadata(source) : EtcdSchema.Read(source, Store, executor, file);
+        Store.RestoreSkipped(metadata.Skipped);
         foreach (var lease in metadata.Leases)
         {
             _leases.Load(lease);
@@ -430,26 +434,6 @@ internal sealed partial class StateMachine
         if (_members.Find(new NodeId(entry.MemberId)) is { IsLearner: true } learner)
         {
             _members = _members.With(learner with { IsReplica = true });
-        }
-    }
-
-    private void Begin(LineageSet entry)
-    {
-        if (entry.Replaces != _lineage.Id)
-        {
-            return;
-        }
-
-        _lineage = LineageJson.Parse(entry.Lineage);
-        _dataVersion = Math.Max(_dataVersion, DataVersion.HasLineage);
-        if (_lineage.InheritsLeases)
-        {
-            _leases.MarkAllInherited();
-        }
-
-        if (_lineage.FirstRevision > 0 && !_takeover.State.IsActive)        // during a takeover the other cluster numbers the revisions
-        {
-            Store.SkipTo(_lineage.FirstRevision > Store.CurrentRevision ? _lineage.FirstRevision : Store.CurrentRevision + Lineage.RevisionMargin);
         }
     }
 

@@ -178,7 +178,7 @@ internal ref struct TxnEvaluator(IKvReader state, ILeaseAttachments? leases, boo
             return KvError.FutureRev;
         }
 
-        return revision < state.CompactRevision ? KvError.Compacted : KvError.None;
+        return revision < state.CompactRevision || state.Skipped.Contains(revision) ? KvError.Compacted : KvError.None;
     }
 
     private TxnResponse Execute(TxnRequest request, bool succeeded)

@@ -69,7 +69,8 @@ internal static class WriteAdmission
             or InternalRaftRequest.BodyOneofCase.Authenticate or InternalRaftRequest.BodyOneofCase.MemberAttributes
             or InternalRaftRequest.BodyOneofCase.ClusterVersionSet or InternalRaftRequest.BodyOneofCase.DowngradeInfoSet
             or InternalRaftRequest.BodyOneofCase.LineageSet or InternalRaftRequest.BodyOneofCase.ReplicaSet
-            or InternalRaftRequest.BodyOneofCase.Logout;
+            or InternalRaftRequest.BodyOneofCase.Logout or InternalRaftRequest.BodyOneofCase.LineageWithHistory
+            or InternalRaftRequest.BodyOneofCase.WritesLost;
 
     private static bool ChangesData(InternalRaftRequest.BodyOneofCase body) =>
         body is InternalRaftRequest.BodyOneofCase.Put or InternalRaftRequest.BodyOneofCase.Txn or InternalRaftRequest.BodyOneofCase.DeleteRange

@@ -11,6 +11,9 @@ public interface IKvReader
     /// <summary>The compact revision, below which reads fail; -1 if nothing was ever compacted.</summary>
     long CompactRevision { get; }
 
+    /// <summary>The revisions at which reads fail too.</summary>
+    internal SkippedRevisions Skipped => SkippedRevisions.None;
+
     /// <summary>The key's newest version, or null when it does not exist. O(log n).</summary>
     KeyVersion? Get(ReadOnlySpan<byte> key);
 

@@ -37,6 +37,14 @@ public sealed class MvccRoot : IKvReader
     /// <summary>The changes in revision order, from the compact revision on.</summary>
     public History History => IsReleased ? throw Unreadable() : field;
 
+    /// <summary>The revisions that the store has left out.</summary>
+    internal SkippedRevisions Skipped { get; init; } = SkippedRevisions.None;
+
+    SkippedRevisions IKvReader.Skipped => Skipped;
+
+    /// <summary>The newest revision at which a change may have left no record, because it was compacted or lost.</summary>
+    internal long LastUnrecorded => Math.Max(CompactRevision, Skipped.End);
+
     /// <summary>The records that compactions have removed from the store. Roots share the log until the store's content is replaced.</summary>
     internal RemovalLog Removals { get; }
 
@@ -55,9 +63,19 @@ public sealed class MvccRoot : IKvReader
     public KeyVersion? Get(ReadOnlySpan<byte> key) =>
         KeyTree.Find(Tree, key) is { } slot && KeySlot.Newest(slot) is { IsTombstone: false } newest ? newest : null;
 
+    /// <summary>Whether a read at a revision fails with <see cref="KvError.Compacted"/>.</summary>
+    internal bool IsCompacted(long revision) => revision < CompactRevision || Skipped.Contains(revision);
+
     /// <inheritdoc/>
-    public Outcome<RangeResult> Range(in RangeQuery query) =>
-        IsPartial ? KvError.TakeoverCopying : RangeReader.Read(Tree, CurrentRevision, CompactRevision, query, History);
+    public Outcome<RangeResult> Range(in RangeQuery query)
+    {
+        if (IsPartial)
+        {
+            return KvError.TakeoverCopying;
+        }
+
+        return Skipped.Contains(query.Revision) ? KvError.Compacted : RangeReader.Read(Tree, CurrentRevision, CompactRevision, query, History);
+    }
 
     /// <inheritdoc/>
     public KeyVersion? Find(KeyRange range, Func<KeyVersion, bool> test) => RangeReader.Find(Tree, range, test);
@@ -139,11 +157,16 @@ public sealed class MvccRoot : IKvReader
     internal MvccRoot Release() => new(tree: null, history: default, CurrentRevision, CompactRevision, FinishedCompactRevision, Stats, new RemovalLog())
     {
         IsPartial = true,
+        Skipped = Skipped,
     };
 
     /// <summary>Returns this state as it is right after a compaction is recorded, before any record is removed.</summary>
     internal MvccRoot CompactedTo(long revision) =>
-        new(Tree, History, CurrentRevision, Math.Max(revision, CompactRevision), FinishedCompactRevision, Stats, Removals) { IsPartial = IsPartial };
+        new(Tree, History, CurrentRevision, Math.Max(revision, CompactRevision), FinishedCompactRevision, Stats, Removals)
+        {
+            IsPartial = IsPartial,
+            Skipped = Skipped,
+        };
 
     /// <summary>Finds the revision of the newest change of any key in a range; 0 if there is none. Deletions count until they are compacted. O(keys).</summary>
     public long NewestChange(KeyRange range)

@@ -33,10 +33,13 @@ public sealed partial class MvccStore
     ///                       c     put 2, delete 6             delete 6, for a watch that starts at 6
     /// </code>
     /// </remarks>
-    /// <returns><see cref="KvError.Compacted"/> at or below the last one, <see cref="KvError.FutureRev"/> above the current revision.</returns>
+    /// <returns>
+    /// <see cref="KvError.Compacted"/> at or below the last one and among <see cref="SkippedRevisions"/>; <see cref="KvError.FutureRev"/> above the current
+    /// revision.
+    /// </returns>
     public KvError Compact(long revision)
     {
-        if (revision <= _compact)
+        if (revision <= _compact || _skipped.EndOfLoss(revision) is not null)
         {
             return KvError.Compacted;
         }
@@ -57,12 +60,27 @@ public sealed partial class MvccStore
         return KvError.None;
     }
 
-    /// <summary>Raises the revision without a change, and compacts there: every client that remembers an earlier revision gets "compacted".</summary>
-    internal void SkipTo(long revision)
+    /// <summary>Raises the revision without a change. Every client that remembers a revision in between gets "compacted".</summary>
+    /// <param name="keepsHistory">Whether those become <see cref="SkippedRevisions"/>. Otherwise the store is compacted at the new revision.</param>
+    internal void SkipTo(long revision, bool keepsHistory)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(revision, _current);
+        if (keepsHistory)
+        {
+            RestoreSkipped(_skipped.With(new RevisionJump(_current, revision), _compact));
+            return;
+        }
+
         _current = revision;
         Compact(revision);
+    }
+
+    /// <summary>Sets the skipped revisions after the records are restored. No record shows a jump that no write has followed.</summary>
+    internal void RestoreSkipped(SkippedRevisions skipped)
+    {
+        _changed |= skipped != _skipped;
+        _skipped = skipped;
+        _current = Math.Max(_current, skipped.End);
     }
 
     /// <summary>Removes some of the records that compactions have made superfluous; called between transactions.</summary>

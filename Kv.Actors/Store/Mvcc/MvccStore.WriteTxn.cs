@@ -28,6 +28,8 @@ public sealed partial class MvccStore
         /// <inheritdoc/>
         public long CompactRevision => _store._compact;
 
+        SkippedRevisions IKvReader.Skipped => _store._skipped;
+
         /// <summary>Main revision that this transaction's writes get.</summary>
         public long WriteRevision => _begin + 1;
 
@@ -36,8 +38,9 @@ public sealed partial class MvccStore
             KeyTree.Find(_store._tree.Root, key) is { } slot && KeySlot.Newest(slot) is { IsTombstone: false } newest ? newest : null;
 
         /// <inheritdoc/>
-        public Outcome<RangeResult> Range(in RangeQuery query) =>
-            RangeReader.Read(_store._tree.Root, CurrentRevision, _store._compact, query, _store._history.View);
+        public Outcome<RangeResult> Range(in RangeQuery query) => _store._skipped.Contains(query.Revision)
+            ? KvError.Compacted
+            : RangeReader.Read(_store._tree.Root, CurrentRevision, _store._compact, query, _store._history.View);
 
         /// <inheritdoc/>
         public KeyVersion? Find(KeyRange range, Func<KeyVersion, bool> test) => RangeReader.Find(_store._tree.Root, range, test);

@@ -17,6 +17,7 @@ public sealed partial class MvccStore
     private long _current = 1;
     private long _compact = -1;
     private long _finishedCompact = -1;
+    private SkippedRevisions _skipped = SkippedRevisions.None;
     private long _records;
     private long _recordBytes;
     private long _eventBytes;
@@ -44,6 +45,9 @@ public sealed partial class MvccStore
 
     /// <summary>Compact revision, published or not. Writer only.</summary>
     public long CompactRevision => _compact;
+
+    /// <summary>The revisions that were left out, published or not. Writer only.</summary>
+    internal SkippedRevisions Skipped => _skipped;
 
     /// <summary>Revision of the newest record, published or not; zero without any. Writer only.</summary>
     public Revision LastRecord => _history.Last;
@@ -140,6 +144,7 @@ public sealed partial class MvccStore
         _loneTombstoneBytes = 0;
         _deletionBytes = 0;
         _loadedKeys = null;
+        _skipped = SkippedRevisions.None;
         ClearAccounts();
         IsRestoring = true;
     }
@@ -257,8 +262,12 @@ public sealed partial class MvccStore
         return builder.Build();
     }
 
-    private MvccRoot Snapshot() =>
-        new(_tree.Root, _history.View, _current, _compact, _finishedCompact, Stats, _removals) { IsPartial = _isPartial, RemovalCount = _removalCount };
+    private MvccRoot Snapshot() => new(_tree.Root, _history.View, _current, _compact, _finishedCompact, Stats, _removals)
+    {
+        IsPartial = _isPartial,
+        RemovalCount = _removalCount,
+        Skipped = _skipped,
+    };
 
     /// <summary>Adds a put to tree and history. Returns the live version it replaces.</summary>
     private KeyVersion? Put(byte[] key, in ValuePlace place, Revision mod, LeaseId lease)

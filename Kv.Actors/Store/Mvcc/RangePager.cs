@@ -65,7 +65,7 @@ public sealed class RangePager
             return KvError.FutureRev;
         }
 
-        return pager._revision < root.CompactRevision ? KvError.Compacted : pager;
+        return root.IsCompacted(pager._revision) ? KvError.Compacted : pager;
     }
 
     /// <summary>Returns the next chunk; empty only if the whole range is. Call it until <see cref="IsDone"/>.</summary>

@@ -50,7 +50,7 @@ internal sealed class HistoryClaims(HistoryRetention retention, TimeSpan maxClai
     }
 
     /// <summary>Returns the revision from which a number of revisions is kept. No other code of the rule subtracts revisions.</summary>
-    private static long RevisionsBack(MvccRoot keys, long revisions) => Math.Max(0, keys.CurrentRevision - revisions);
+    private static long RevisionsBack(MvccRoot keys, long revisions) => Math.Max(0, keys.Skipped.Before(keys.CurrentRevision, revisions));
 
     private HistoryClaim? OldestOf(IEnumerable<Tenant> tenants, StoreRoot root, MonotonicTime now)
     {

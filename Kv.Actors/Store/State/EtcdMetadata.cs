@@ -1,5 +1,6 @@
 using Kv.Actors.Lease;
 using Kv.Actors.Membership;
+using Kv.Actors.Model;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Tenants.Records;
@@ -20,6 +21,12 @@ public sealed record EtcdMetadata
 
     /// <summary>Revision of the last compaction, finished or not; -1 without one. Writing takes it from the keys.</summary>
     public long CompactRevision { get; init; } = -1;
+
+    /// <summary>The revisions that the store has left out. etcd ignores them.</summary>
+    internal SkippedRevisions Skipped { get; init; } = SkippedRevisions.None;
+
+    /// <summary>The store's revision, unless a record has a later one.</summary>
+    internal long LeastRevision => Math.Max(Math.Max(1, CompactRevision), Skipped.End);
 
     /// <summary>Voters and learners as raft's ConfState in JSON; empty when unknown.</summary>
     public string ConfStateJson { get; init; } = "";

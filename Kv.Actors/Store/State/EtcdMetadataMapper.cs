@@ -20,6 +20,7 @@ public static class EtcdMetadataMapper
             ConsistentIndex = root.AppliedIndex,
             Term = root.AppliedTerm,
             CompactRevision = root.Kv.CompactRevision,
+            Skipped = root.Kv.Skipped,
             ConfStateJson = ConfStateJson(root.ConfState),
             ClusterVersion = root.ClusterVersion ?? "",
             DowngradeJson = root.DowngradeTarget is null ? "" : $"{{\"target-version\":\"{root.DowngradeTarget}\",\"enabled\":true}}",

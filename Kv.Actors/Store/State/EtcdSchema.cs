@@ -26,6 +26,7 @@ namespace Kv.Actors.State;
 ///  cluster          clusterVersion, downgrade  →  text; JSON
 ///                   kvactorsLineage            →  JSON: <see cref="LineageJson"/>
 ///                   kvactorsRootPasswords      →  JSON: <see cref="GivenPasswords"/>
+///                   kvactorsSkippedRevisions   →  JSON: <see cref="SkippedRevisions"/>
 ///                   kvactorsTakeover           →  JSON, in checkpoints of a cluster that takes over from another
 ///                   kvactorsTenants            →  JSON: <see cref="TenantJson"/>
 ///  key              main 8 _ sub 8 [t]         →  KeyValue message; for a delete (t) its key alone
@@ -84,6 +85,7 @@ public static class EtcdSchema
             ("kvactorsDataVersion", metadata.DataVersion == 1 ? "" : metadata.DataVersion.ToString(CultureInfo.InvariantCulture)),
             ("kvactorsLineage", metadata.Lineage.ToJson()),
             ("kvactorsRootPasswords", metadata.GivenPasswords.ToJson()),
+            ("kvactorsSkippedRevisions", metadata.Skipped.ToJson()),
             ("kvactorsTakeover", metadata.TakeoverJson),
             ("kvactorsTenants", metadata.Tenants.ToJson())));
     }
@@ -145,6 +147,7 @@ public static class EtcdSchema
             Lineage = ParseJson(cluster, "kvactorsLineage", LineageJson.Parse),
             Tenants = ParseJson(cluster, "kvactorsTenants", TenantSet.Parse),
             GivenPasswords = ParseJson(cluster, "kvactorsRootPasswords", GivenPasswords.Parse),
+            Skipped = ParseJson(cluster, "kvactorsSkippedRevisions", SkippedRevisions.Parse),
             TakeoverJson = Text(cluster, "kvactorsTakeover"),
             AuthEnabled = auth.TryGetValue("authEnabled", out var enabled) && enabled is [1],
             AuthRevision = auth.TryGetValue("authRevision", out var revision) ? Number("auth", revision) : 0,

@@ -27,6 +27,9 @@ internal interface IModuleHost
     /// <summary>Grants a lease; false if the id is in use.</summary>
     bool Grant(LeaseId lease, long ttlSeconds);
 
+    /// <summary>Whether a lease is from before the cluster went back in time.</summary>
+    bool IsInherited(LeaseId lease);
+
     /// <summary>Revokes a lease. No transaction may be open.</summary>
     void Revoke(LeaseId lease);
 

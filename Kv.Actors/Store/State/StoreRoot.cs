@@ -45,6 +45,9 @@ public sealed record StoreRoot(
     /// <summary>The history that this state belongs to; <see cref="Lineage.None"/> until its members have agreed on one.</summary>
     internal Lineage Lineage { get; init; } = Lineage.None;
 
+    /// <summary>The revision at which the cluster continued when it last went back in time; 0 if it never has.</summary>
+    internal long ContinuedAt => Math.Max(Lineage.FirstRevision, Kv.Skipped.End);
+
     /// <summary>The tenants.</summary>
     internal TenantSet Tenants { get; init; } = TenantSet.Empty;
 

@@ -108,7 +108,8 @@ internal sealed class TreeModule : IStateModule
             return new TreeResponse(refusal);
         }
 
-        if (SessionRecord.Read(txn, id) is not { } session || session.Lineage != host.LineageId || !session.PasswordHash.Span.SequenceEqual(hash.Span))
+        var session = host.IsInherited(new LeaseId(id)) ? null : SessionRecord.Read(txn, id);
+        if (session is null || session.Lineage != host.LineageId || !session.PasswordHash.Span.SequenceEqual(hash.Span))
         {
             return new TreeResponse(TreeRefusal.SessionExpired);
         }

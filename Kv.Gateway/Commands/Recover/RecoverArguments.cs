@@ -21,7 +21,7 @@ internal sealed record RecoverArguments(IReadOnlyList<string> Flags)
           --restore-from=BACKUP           A file, a directory whose newest backup is used, or the location of a continuous backup.
           --restore-to=TIME|REVISION      The point of a continuous backup: a revision, or a time such as 2026-12-26T14:05:00Z. Default: the latest.
           --restore-members=NAME=URL,...  The members of the restored cluster, with their peer URLs.
-          --restore-bump-revision=false   Keeps the revision and the history. Watchers then cannot detect that the revision goes back.
+          --restore-bump-revision=false   Keeps the revision. Watchers then cannot detect that the revision goes back.
           --backup-key-file=FILE          The keys of an encrypted backup.
           --yes                           Does not ask for confirmation. Fails if another member may run but cannot be asked.
 

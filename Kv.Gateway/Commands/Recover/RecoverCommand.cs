@@ -18,11 +18,14 @@ namespace Kv.Gateway.Commands.Recover;
 /// <param name="output">Receives all text.</param>
 internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments request, TextReader input, TextWriter output)
 {
-    private const string Bumped = "The revision is raised and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
+    private const string Bumped = "The revision is raised, so that watchers which have seen lost writes reload (--restore-bump-revision=false keeps it).",
         NotBumped = "Clients cannot detect that the revision goes back: restart all that watch or cache revisions, such as those of Kubernetes.";
 
-    private const string EndedLeases =
-        "Leases and sessions end at their next renewal or TTL, and those without a TTL at once, so that their holders take their locks again.";
+    private const string Compacted = "The revision is raised and the history is compacted, so that all watchers reload. "
+        + "The history does not fit into this member's memory, or another cluster has used its revisions here.";
+
+    private const string EndedLeases = "Leases and sessions end after their TTL, and those without a TTL at once. "
+        + "They cannot be renewed, so that their holders take their locks again.";
 
     private const string MayHaveLeader =
         "a member could not be asked, and may have a leader. Stop that member, or give this command the peer certificates that the members use.";
@@ -93,8 +96,13 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
 
     private static string EffectOnClients(MemberRecovery recovery)
     {
-        var onWatchers = recovery.BumpsRevision ? Bumped : NotBumped;
-        return recovery.InheritsLeases ? $"{onWatchers}\n- {EndedLeases}" : onWatchers;
+        var onWatchers = recovery switch
+        {
+            { CompactsHistory: true } => Compacted,
+            { BumpsRevision: true } => Bumped,
+            _ => NotBumped,
+        };
+        return $"{onWatchers}\n- {EndedLeases}";
     }
 
     private static string DescribeAge(MemberRecovery recovery)

@@ -57,6 +57,21 @@ internal sealed class ClientConsumerStore : IConsumerStore
         }
     }
 
+    /// <remarks>The protocol reports the compact revision only when it ends a watch.</remarks>
+    public async Task<long> FindOldestAsync(ConsumerKeys keys, CancellationToken cancel)
+    {
+        const long First = 1;
+        if (!await IsCompactedAsync(keys, First, cancel).ConfigureAwait(false))
+        {
+            return First;
+        }
+
+        var position = new WatchPosition(First);
+        var watcher = new Watcher(_client.Connection, keys.Position, new KvWatchOptions(), position);
+        await watcher.FollowAsync(cancel).AnyAsync(cancel).ConfigureAwait(false);
+        return Math.Max(First, position.CompactRevision);
+    }
+
     public async Task<(KeyChange[] Entries, bool HasMore)> ListAsync(ConsumedRange range, CancellationToken cancel)
     {
         var request = new KvReadOptions { Limit = IConsumerStore.MaxChanges }.ToRequest(RangeOf(range));

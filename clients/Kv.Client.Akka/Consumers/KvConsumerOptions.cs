@@ -18,6 +18,6 @@ public sealed record KvConsumerOptions
     /// <summary>Whether a new consumer begins with a listing of its range. Otherwise it begins with the oldest change in the store's history.</summary>
     public bool IncludeExisting { get; init; }
 
-    /// <summary>Whether the consumer continues with a listing when it has missed changes, after a compaction or a restore. Otherwise it stops.</summary>
+    /// <summary>Whether the consumer continues with a listing when it has missed changes, after a compaction. Otherwise it stops.</summary>
     public bool ListAfterGap { get; init; }
 }

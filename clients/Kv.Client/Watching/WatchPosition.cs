@@ -41,11 +41,15 @@ internal sealed class WatchPosition(long from, ulong cluster = 0)
     /// <summary>Whether the latest response came from a different cluster than earlier ones, so that its revisions are not comparable.</summary>
     public bool IsOtherCluster { get; private set; }
 
+    /// <summary>The revision at which the history begins, if the server has ended the watch for that reason; otherwise 0.</summary>
+    public long CompactRevision { get; private set; }
+
     /// <summary>Processes a response and advances the position.</summary>
     public WatchStep Take(WatchResponse response)
     {
         if (response.Canceled)
         {
+            CompactRevision = response.CompactRevision;
             return response.CompactRevision > 0 || response.CancelReason.Contains("compacted", StringComparison.Ordinal)
                 ? WatchStep.Compacted
                 : WatchStep.Refused;

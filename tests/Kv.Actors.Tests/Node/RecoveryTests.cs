@@ -48,7 +48,7 @@ public sealed class RecoveryTests
         await cluster.PutAsync("a", "more", "1");
         Assert.Equal(("saved", "1"), (await cluster.GetAsync("b", "k"), await cluster.GetAsync("c", "more")));
         var keys = cluster["a"].PublishedState.Current.Kv;
-        Assert.True(keys.CompactRevision > seen + 1_000_000_000);
+        Assert.True(keys.IsCompacted(seen + 1_000_000_000));
         Assert.Equal(KvError.Compacted, keys.Range(new RangeQuery(KeyRange.All) { Revision = seen + 14 }).Error);
         Assert.Single(cluster.Nodes.Values.Select(static node => node.Status.Lineage).Distinct());
     }
@@ -242,6 +242,6 @@ public sealed class RecoveryTests
         await cluster.StartAsync("a");
         Assert.Equal("not in the backup", await cluster.GetAsync("a", "k"));
         Assert.True(cluster["a"].Status.Lineage.Replaces(undone));                 // so that its backups come before those of the mistake
-        Assert.True(cluster["a"].PublishedState.Current.Kv.CompactRevision > seen);
+        Assert.True(cluster["a"].PublishedState.Current.Kv.IsCompacted(seen));
     }
 }

@@ -98,7 +98,7 @@ public sealed class SplitTests
         await Task.WhenAll(cluster.StartAsync("a", _names), cluster.StartAsync("b", _names));
         Assert.Contains("the cluster is split", (await cluster.EndOfAsync("c")).Reason, StringComparison.Ordinal);
         Assert.Equal("saved", await cluster.GetAsync("a", "k"));
-        Assert.True(cluster["a"].PublishedState.Current.Kv.CompactRevision > seen);
+        Assert.True(cluster["a"].PublishedState.Current.Kv.IsCompacted(seen));
         Assert.InRange(cluster["a"].Status.Raft.Term, seenTerm + 1, ulong.MaxValue);
     }
 
@@ -186,7 +186,7 @@ public sealed class SplitTests
         await cluster.StopAllAsync();
         cluster.Recovery("a").ForceNewCluster();
         await cluster.StartAsync("a");
-        Assert.True(cluster["a"].PublishedState.Current.Kv.CompactRevision > seen + 1_000_000_000);
+        Assert.True(cluster["a"].PublishedState.Current.Kv.IsCompacted(seen + 1_000_000_000));
 
         await Task.WhenAll(cluster.StartAsync("b", publish: false), cluster.StartAsync("c", publish: false));
         foreach (var name in (string[])["b", "c"])

@@ -65,26 +65,27 @@ public sealed class KvConsumerTests(SharedServers servers) : IDisposable
     }
 
     [Fact]
-    public async Task A_restore_stops_a_running_consumer_and_a_new_instance_unless_it_lists_its_range()
+    public async Task A_compaction_after_a_restore_stops_a_consumer_that_is_behind_unless_it_lists_its_range()
     {
         await using var server = await KvServer.StartAsync();
         await using var kv = new KvClient(server.Url);
-        var running = Run(kv);
-        await UntilStoredAsync(kv, await kv.PutAsync("in/a", "saved"));
-        await kv.CompactAsync(await kv.PutAsync("other", ""));
+        var stop = KillSwitches.Shared("stop");
+        var first = Run(kv, stop);
+        await UntilStoredAsync(kv, await kv.PutAsync("in/a", "handled"));
+        stop.Shutdown();
+        await first.WaitAsync(Eventually.Limit);
+        await kv.PutAsync("in/a", "saved");
         var backup = Path.Combine(server.Scratch, "backup.db");
         await using (Stream snapshot = await kv.Maintenance.OpenSnapshotAsync(), file = File.Create(backup))
         {
             await snapshot.CopyToAsync(file);
         }
 
-        await UntilStoredAsync(kv, await kv.PutAsync("in/a", "lost"));
         await server.KillAsync();
         Directory.Delete(server.DataDir, recursive: true);
         server.UseFlags($"--restore-from={backup}");
         await server.LaunchAsync();
 
-        await Assert.ThrowsAsync<KvCompactedException>(() => running.WaitAsync(Eventually.Limit));
         await kv.CompactAsync(await kv.PutAsync("other", ""));
         await Assert.ThrowsAsync<KvCompactedException>(() => Run(kv).WaitAsync(Eventually.Limit));
         _got.Clear();

@@ -104,9 +104,9 @@ public sealed partial class SiteProcedureTests
         await cluster.AddAsync('d', 'e', backup);
 
         Assert.Equal("before\nheld\n", await cluster.RepeatAsync('e', "etcdctl get key lock0 --print-value-only"));
-        Assert.Contains("compacted", (await cluster.ShellFor("e").RunAsync("etcdctl watch key --rev=4")).Error, StringComparison.Ordinal);
+        Assert.Contains("compacted", (await cluster.ShellFor("e").RunAsync("etcdctl watch key --rev=5")).Error, StringComparison.Ordinal);
         Assert.Contains("lease not found", (await cluster.ShellFor("e").RunAsync($"etcdctl lease keep-alive --once {lease}")).Error, StringComparison.Ordinal);
-        Assert.Equal("", await cluster.DoAsync('d', "etcdctl get lock"));
+        Assert.Equal("held\n", await cluster.DoAsync('d', "etcdctl get lock --print-value-only"));
         await cluster.DoAsync('e', "etcdctl put key after");
 
         outage.Dispose();

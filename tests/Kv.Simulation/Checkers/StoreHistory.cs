@@ -1,3 +1,4 @@
+using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Simulation.Clients;
 using Kv.Testing.History;
@@ -12,7 +13,14 @@ namespace Kv.Simulation.Checkers;
 internal sealed class StoreHistory
 {
     private readonly SortedDictionary<long, List<WatchEvent>> _changes = [];
+    private readonly List<RevisionJump> _jumps = [];
     private long _upTo = 1;
+
+    /// <summary>Whether the store has skipped revisions, because it may have lost writes.</summary>
+    public bool HasJumps => _jumps.Count > 0;
+
+    /// <summary>Renumbers the revisions so that none is skipped.</summary>
+    public DenseRevisions Dense => new(_jumps);
 
     /// <summary>Adds the new changes of a published state.</summary>
     public void Take(MvccRoot root)
@@ -32,6 +40,7 @@ internal sealed class StoreHistory
             events.Add(new WatchEvent(change.IsTombstone, KvMessages.Of(change), Previous: null));
         }
 
+        _jumps.AddRange(root.Skipped.Jumps.Where(jump => jump.To > _upTo));
         _upTo = root.CurrentRevision;
     }
 
@@ -43,17 +52,19 @@ internal sealed class StoreHistory
             _changes.Remove(revision);
         }
 
+        _jumps.RemoveAll(jump => jump.To > after);
         _upTo = Math.Min(_upTo, after);
     }
 
-    /// <summary>Returns the history as a watcher of all keys would have seen it.</summary>
+    /// <summary>Returns the history as a watcher of all keys would have seen it, with <see cref="Dense"/> revisions.</summary>
     /// <param name="at">When the history was read.</param>
     public WatchLog AsWatch(Moment at)
     {
         var watch = new WatchLog("members", "\0", "\0");
-        var next = 0L;
-        foreach (var (revision, events) in _changes)
+        var (next, dense) = (0L, Dense);
+        foreach (var (stored, events) in _changes)
         {
+            var revision = dense.Of(stored);
             if (revision != next)
             {
                 // The revisions in between were compacted before any member published them.
@@ -65,7 +76,7 @@ internal sealed class StoreHistory
                 watch.Open("members", revision);
             }
 
-            watch.Add(new WatchBatch(at, revision, events));
+            watch.Add(new WatchBatch(at, revision, [.. events.Select(change => change with { Now = dense.Of(change.Now) })]));
             next = revision + 1;
         }
 

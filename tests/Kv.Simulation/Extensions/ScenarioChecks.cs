@@ -25,6 +25,7 @@ internal sealed class ScenarioChecks(KvScenario scenario)
 
         for (var revision = Math.Max(Checked + 1, root.CompactRevision); revision <= root.CurrentRevision; revision++)
         {
+            revision = root.Skipped.EndOfLoss(revision + 1) ?? revision;
             Newest = new KvState(root, revision);
             switch (Evaluate(scenario.Always, Newest))
             {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Nodes;
 using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Incremental;
 using Kv.Persistence.Io;
@@ -33,6 +34,17 @@ public sealed class DataFiles(string dataDir)
         string.Join('\n', Directory.GetFileSystemEntries(dataDir, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
             .Select(static path =>
                 $"{path} {File.GetLastWriteTimeUtc(path):O} {(File.Exists(path) ? Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))) : "")}"));
+
+    /// <summary>Makes unpacked files pass for those that the member wrote, as in an update. From a copy, it would skip revisions and end leases.</summary>
+    internal void PassForOriginal()
+    {
+        var path = Path.Combine(dataDir, "member", "kvactors-run");
+        var record = JsonNode.Parse(File.ReadAllBytes(path))!.AsObject();
+        record.Remove("file");
+        record.Remove("log-file");
+        record["directory"] = PhysicalDisk.Instance.CreatedAt(Path.Combine(dataDir, "member", DataDirectory.FormatName));
+        File.WriteAllText(path, record.ToJsonString());
+    }
 
     /// <summary>Waits until the files of a running member meet a condition. Returns false if they do not within two minutes.</summary>
     public Task<bool> WaitAsync(Func<DataFiles, bool> isSo) => Eventually.HoldsWithinAsync(Eventually.Limit, () => Task.FromResult(isSo(this)));

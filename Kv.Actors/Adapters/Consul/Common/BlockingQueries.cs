@@ -19,7 +19,7 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
     public async Task<AdapterResult<TResponse>> RunAsync(IStoreCaller caller, StoreView view, BlockingQuery<TResponse> query)
     {
         // A restore has undone the change that the client saw last. Clients start again when an index decreases.
-        if (query.Index < view.Root.Lineage.FirstRevision && query.IndexIn(view) is var index && index < query.Index)
+        if (query.Index < view.Root.ContinuedAt && query.IndexIn(view) is var index && index < query.Index)
         {
             return query.Respond(view, index);
         }

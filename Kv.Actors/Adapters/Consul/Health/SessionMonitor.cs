@@ -95,7 +95,7 @@ internal sealed class SessionMonitor
         return failed;
     }
 
-    /// <summary>After a recovery from a replica, old sessions end at their next renewal or TTL. This one would have neither.</summary>
+    /// <summary>When the cluster has gone back in time, old sessions end after their TTL. This one has none.</summary>
     private static bool IsInheritedWithoutTtl(StoreRoot root, Session session) =>
         root.LeaseKeys.IsInherited(session.Lease) && root.LeaseKeys.TryGet(session.Lease, out var ttlSeconds) && ttlSeconds == Sessions.EndlessTtlSeconds;
 

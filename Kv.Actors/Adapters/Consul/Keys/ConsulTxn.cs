@@ -145,7 +145,9 @@ internal sealed class ConsulTxn(StoreView view)
             return null;
         }
 
-        var index = (draft.Now?.Meta.LockIndex ?? 0) + (draft.Now?.Session == session ? 0UL : 1);
+        // Clients use the index as a fencing token, so it must exceed those that were lost when the cluster went back in time.
+        var earlier = draft.Now?.Meta.LockIndex ?? 0;
+        var index = draft.Now?.Session == session ? earlier : Math.Max(earlier, (ulong)view.Root.ContinuedAt) + 1;
         draft.Lease = holder.Lease;
         return Write(draft, value, new KvMeta(flags, index, session, holder.LockDelay, holder.Behavior == Session.Deletes), session);
     }

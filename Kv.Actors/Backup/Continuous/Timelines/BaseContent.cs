@@ -27,7 +27,7 @@ internal sealed class BaseContent
             Meta = NodeCheckpoint.ReadRaft(new OpenCheckpoint(new CheckpointInfo("", 0, 0), reader, reader.Name)).Meta;
             (Segments, Lineage, Members) = (SegmentManifest.Read(reader), metadata.Lineage, EtcdMetadataMapper.MembersOf(metadata));
             Secret = RestoreSecret.In(reader);
-            Revision = Math.Max(Math.Max(1, metadata.CompactRevision), Segments is [.., var last] ? last.Last.Main : 0);
+            Revision = Math.Max(metadata.LeastRevision, Segments is [.., var last] ? last.Last.Main : 0);
         }
         catch (Exception bad) when (bad is DamagedFileException or JsonException or ArgumentException)
         {

@@ -23,7 +23,7 @@ internal static class BackupReader
         try
         {
             var metadata = EtcdSchema.ReadMetadata(new SmallBuckets(reader));
-            return new StoredBackup(path, Math.Max(LastRevision(reader), metadata.CompactRevision), metadata.Lineage, EtcdMetadataMapper.MembersOf(metadata))
+            return new StoredBackup(path, Math.Max(LastRevision(reader), metadata.LeastRevision), metadata.Lineage, EtcdMetadataMapper.MembersOf(metadata))
             {
                 Name = BackupFile.TryParse(Path.GetFileName(path), out var name) ? name : default,
                 Index = metadata.ConsistentIndex,

@@ -1,19 +1,21 @@
 using Kv.Actors.Membership;
+using Kv.Actors.State;
 
 namespace Kv.Actors.Backups;
 
 /// <summary>The backups in a directory, sorted by how they relate to a running member. Those of other clusters are left out.</summary>
 /// <param name="Own">Backups of the member's lineage, and those without a lineage that it continues; newest first.</param>
 /// <param name="Replaced">Histories that the member's lineage has replaced.</param>
-/// <param name="Unrelated">Histories of this cluster that the member's lineage does not descend from. They are never deleted.</param>
+/// <param name="Unrelated">Histories of this cluster that the member does not descend from, also within its lineage. They are never deleted.</param>
 internal sealed record BackupSurvey(IReadOnlyList<StoredBackup> Own, IReadOnlyList<BackupHistory> Replaced, IReadOnlyList<BackupHistory> Unrelated)
 {
     /// <summary>Sorts backups.</summary>
     /// <param name="backups">All backups in the directory that are not known to be damaged.</param>
     /// <param name="log">See <see cref="BackupFile.Log"/>.</param>
     /// <param name="now">UTC.</param>
-    public static BackupSurvey Of(IEnumerable<StoredBackup> backups, BackupOwner owner, string log, Lineage lineage, long revision, DateTime now)
+    public static BackupSurvey Of(IEnumerable<StoredBackup> backups, BackupOwner owner, string log, StoreRoot state, DateTime now)
     {
+        var (lineage, revision) = (state.Lineage, state.Kv.CurrentRevision);
         bool HasOtherLog(StoredBackup backup) => backup.Name.Log.Length > 0 && backup.Name.Log != log;
         var (own, rest) = (new List<StoredBackup>(), new List<StoredBackup>());
         foreach (var backup in backups)
@@ -28,7 +30,8 @@ internal sealed record BackupSurvey(IReadOnlyList<StoredBackup> Own, IReadOnlyLi
             }
             else if (backup.Lineage.Id != 0 && backup.Lineage.Id == lineage.Id)
             {
-                own.Add(backup);
+                var hasLostWrites = state.Kv.Skipped.Contains(backup.Revision);
+                (hasLostWrites ? rest : own).Add(backup);
             }
             else if (owner.Owns(backup))
             {

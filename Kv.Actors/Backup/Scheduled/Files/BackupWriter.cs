@@ -136,7 +136,7 @@ internal sealed class BackupWriter
         }
     }
 
-    private BackupSurvey Survey(StoreRoot state) => BackupSurvey.Of(_catalog.Usable, _owner, _log, state.Lineage, state.Kv.CurrentRevision, Now);
+    private BackupSurvey Survey(StoreRoot state) => BackupSurvey.Of(_catalog.Usable, _owner, _log, state, Now);
 
     /// <summary>Finds the newest good backups and reports them to the schedule. Each file that the result relies on is verified once.</summary>
     private BackupResult Inspect(StoreRoot state, bool isLeader, BackupPace pace)

@@ -100,10 +100,10 @@ public sealed class ReplicaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_recovery_from_a_replica_a_renewal_revokes_an_old_lease()
+    public async Task After_a_recovery_from_a_replica_an_old_lease_keeps_its_keys_and_cannot_be_renewed()
     {
         await AddAsync("r");
-        foreach (var lease in (long[])[1, 2, 3])
+        foreach (var lease in (long[])[1, 2])
         {
             Assert.True((await Voter.ProposeAsync<LeaseGrantResponse>(Grant(lease, 3600))).Ok);
             Assert.True((await Voter.ProposeAsync<PutResponse>(Put($"k{lease}", "v", lease))).Ok);
@@ -121,11 +121,10 @@ public sealed class ReplicaTests : IAsyncLifetime
         recovered = await RestartAsync("r", "");
 
         Assert.Equal(0, (await recovered.Leases.KeepAliveAsync(new LeaseId(1))).TtlSeconds);
-        Assert.Null(await _cluster.GetAsync("r", "k1"));
         Assert.Equal([new LeaseId(2)], (await recovered.RenewLeasesAsync([new LeaseId(2), new LeaseId(4)])).Value!.Ended);
-        await Eventually.HoldsAsync(async () => await _cluster.GetAsync("r", "k2") is null);
-        Assert.Equal("v", await _cluster.GetAsync("r", "k3"));
+        Assert.Equal(("v", "v"), (await _cluster.GetAsync("r", "k1"), await _cluster.GetAsync("r", "k2")));
 
+        Assert.True((await recovered.ProposeAsync<LeaseRevokeResponse>(Revoke(1))).Ok);
         Assert.True((await recovered.ProposeAsync<LeaseGrantResponse>(Grant(1, 3600))).Ok);
         Assert.Equal(3600, (await recovered.Leases.KeepAliveAsync(new LeaseId(1))).TtlSeconds);
     }

@@ -49,7 +49,7 @@ public sealed class SegmentCheckpointPropertyTests
             }
             else if (random.Chance(150))
             {
-                member.Apply(static machine => machine.Store.SkipTo(machine.Store.CurrentRevision + (1L << 40)));
+                member.Apply(machine => machine.Store.SkipTo(machine.Store.CurrentRevision + (1L << 40), keepsHistory: seed % 2 == 0));
             }
             else
             {

@@ -34,7 +34,7 @@ public sealed class HistoryTests
     public void The_last_record_is_known_when_the_history_is_empty()
     {
         Put(3);
-        _store.SkipTo(1000);
+        _store.SkipTo(1000, keepsHistory: false);
         _store.CompactStep();
         Assert.Equal((0, new Revision(4, 0)), (_store.Publish().History.Count, _store.LastRecord));
     }

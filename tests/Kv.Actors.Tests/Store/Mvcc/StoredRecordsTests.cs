@@ -127,7 +127,7 @@ public sealed class StoredRecordsTests
         txn.End();
         if (random.Next(100) == 0)
         {
-            _store.SkipTo(_store.CurrentRevision + 1_000_000_000_000);
+            _store.SkipTo(_store.CurrentRevision + 1_000_000_000_000, keepsHistory: false);
         }
         else if (random.Next(8) == 0)
         {
