@@ -303,6 +303,12 @@ internal sealed class SimRun
             throw new ViolationException("a member knows that a majority lost acknowledged writes, and their revisions are used again");
         }
 
+        const FaultKinds KeepData = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Stops | FaultKinds.Members | FaultKinds.Full;
+        if (_checker.Changes.HasJumps && KeepData.HasFlag(_world.Setup.Plan.Faults))
+        {
+            throw new ViolationException("the cluster has gone back in time, although no disk has lost or changed anything");
+        }
+
         var history = new RunHistory
         {
             Operations = whole

@@ -160,14 +160,16 @@ internal sealed class LeaseClient(KvCalls calls)
         return answer != LeaseAnswer.Gone;
     }
 
-    /// <summary>Checks that a lease that is alive when its renewal reaches the leader is still alive when that leader answers.</summary>
+    /// <summary>Checks that a lease that is alive when its renewal reaches the leader is still alive at the answer, unless it is inherited.</summary>
     private async Task<KeepAliveReply> RenewAndCheckAsync(KvNode node, LeaseId lease)
     {
         var raft = node.Status.Raft;
         var wasAlive = raft.IsLeader && node.Leases.Lessor.TryRemaining(lease, out var remaining, out _) && remaining > TimeSpan.Zero
             && node.PublishedState.Current.AppliedTerm == raft.Term;
+        var wasInherited = node.PublishedState.Current.LeaseKeys.IsInherited(lease);
         var reply = await calls.Caller.World.RenewAt(node, lease);
-        if (wasAlive && reply is { Error: KvError.None, TtlSeconds: 0 } && node.Status.Raft == raft && !_revoked.Contains(lease.Value))
+        var mayFail = _revoked.Contains(lease.Value) || wasInherited || node.PublishedState.Current.LeaseKeys.IsInherited(lease);
+        if (wasAlive && reply is { Error: KvError.None, TtlSeconds: 0 } && node.Status.Raft == raft && !mayFail)
         {
             calls.Caller.World.Checker?.Found(new ViolationException($"{WaitingRule}: {lease} in term {raft.Term}"));
         }
