@@ -41,7 +41,8 @@ public sealed class GoingBackTests : IDisposable
         var continuing = await way.PrepareAsync(cluster);
         await Task.WhenAll(continuing.Select(static member => member.LaunchAsync()));
 
-        var renewal = await new LeaseRenewal(kv.Connection, lease.Id, lease.Ttl).RenewAsync(_end.Token);
+        var pacedAs = TimeSpan.FromSeconds(10);                // by the lease's own TTL, a failed attempt is repeated only after minutes
+        var renewal = await new LeaseRenewal(kv.Connection, lease.Id, pacedAs).RenewAsync(_end.Token);
         Assert.Equal(0, renewal?.Seconds);
         Assert.Equal("first", $"{(await kv.GetAsync("old-lock"))?.Value}");
         Assert.True(await kv.TryPutAsync("lock", "second", seenRevision: 0) > lostToken + 1000);
