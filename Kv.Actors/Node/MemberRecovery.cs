@@ -34,6 +34,7 @@ public sealed class MemberRecovery
     private StoreRoot? _current;
     private RestoredBackup? _backup;
     private ContinuousRestore? _download;
+    private IReadOnlyList<StoredBackup> _timelines = [];
 
     /// <summary>Reads the settings of the member.</summary>
     /// <param name="hocon">HOCON texts that override <c>hocon/reference.conf</c>. Earlier texts take precedence.</param>
@@ -157,7 +158,7 @@ public sealed class MemberRecovery
         ForcedCluster.Order(_disk, _settings, lineage);
     }
 
-    /// <summary>Names a backup in the member's backup directory that has data which <see cref="UseCurrent"/> lacks; null if there is none.</summary>
+    /// <summary>Names a backup in the member's backup locations that has data which <see cref="UseCurrent"/> lacks; null if there is none.</summary>
     public string? FindLaterBackup() => LaterBackups() is [var later, ..] ? RestorePlan.Describe(later, _current!.Lineage) : null;
 
     /// <summary>Names another member whose backups show that it has already continued alone from this member's lineage; null if there is none.</summary>
@@ -192,17 +193,8 @@ public sealed class MemberRecovery
     {
         var plan = await RestorePlan.CreateAsync(host with { Disk = _disk, Clock = _clock }, _settings, _current, reporter).ConfigureAwait(false);
         _download = plan.Continuous;
-        string? unread = null;
-        try
-        {
-            var found = await BackupLocations.ReadContinuousAsync(host with { Disk = _disk }, _settings).ConfigureAwait(false);
-            plan = plan.Beside(found.Timelines, _settings);
-        }
-        catch (IOException failure)
-        {
-            unread = $"--backup-to may have a newer backup: {failure.Message}.";     // an operator must be able to restore without the bucket
-        }
-
+        var unread = await ReadTimelinesAsync(host).ConfigureAwait(false);
+        plan = plan.Beside(_timelines, _settings);
         if (_download is not null && plan.WhyNotHere is null)
         {
             downloading?.Invoke($"{plan.Backup.Path} at {_download.Position}");
@@ -211,6 +203,22 @@ public sealed class MemberRecovery
 
         var summary = ReadBackup(plan);
         return unread is null ? summary : summary with { Warnings = [.. summary.Warnings, unread] };
+    }
+
+    /// <summary>Reads the ends of the timelines in <c>--backup-to</c>, so that a recovery knows those with later data.</summary>
+    /// <returns>A warning if the location cannot be read, as an operator must be able to recover without it; otherwise null.</returns>
+    internal async Task<string?> ReadTimelinesAsync(HostServices host)
+    {
+        try
+        {
+            var found = await BackupLocations.ReadContinuousAsync(host with { Disk = _disk }, _settings).ConfigureAwait(false);
+            _timelines = found.Timelines;
+            return null;
+        }
+        catch (IOException failure)
+        {
+            return $"--backup-to may have a newer backup: {failure.Message}.";
+        }
     }
 
     /// <summary>Deletes the files that <see cref="ReadBackupAsync"/> has downloaded.</summary>
@@ -377,14 +385,15 @@ public sealed class MemberRecovery
 
     private IReadOnlyList<StoredBackup> LaterBackups()
     {
-        if (_current is not { } state || _settings.Backup.Directory.Length == 0)
+        if (_current is not { } state || (_settings.Backup.Directory.Length == 0 && _timelines.Count == 0))
         {
             return [];
         }
 
         var present = new StoredBackup("", state.Kv.CurrentRevision, state.Lineage, state.Members);
         var owner = BackupOwner.Of(_settings, state.Lineage.Cluster);
-        return BackupSearch.NewerThan(_disk, _settings.Backup.Directory, present, owner, BackupKeys.Read(_disk, _settings.ContinuousBackup.KeyFile));
+        var files = BackupSearch.NewerThan(_disk, _settings.Backup.Directory, present, owner, BackupKeys.Read(_disk, _settings.ContinuousBackup.KeyFile));
+        return BackupSearch.WithLater(files, _timelines, present, owner);
     }
 
     private DataDirectory Open() => DataDirectory.Open(_disk, _settings.DataDir, _settings.WalDir, isForced: true);

@@ -62,6 +62,24 @@ public sealed class RecoverCommandTests
             [$"--data-dir={member.DataDir}", $"--name={member.Name}", $"--initial-advertise-peer-urls={member.PeerUrl}", $"--backup-dir={directory}"];
     }
 
+    [InteropFact("etcdctl")]
+    public async Task A_member_that_lags_behind_the_continuous_backup_names_it()
+    {
+        await using var members = new ProcessCluster(3);
+        var location = $"--backup-to={Directory.CreateDirectory(Path.Combine(members[0].Scratch, "bucket")).FullName}";
+        members.ToList().ForEach(member => member.UseFlags(location));
+        await members.LaunchAsync();
+        await members[0].TerminateAsync();
+        await members.LeaderAsync(except: members[0]);
+        await CtlAsync("--endpoints", members[1].Endpoint, "put", "later", "yes");
+        await Eventually.HoldsAsync(async () => (await PreviewAsync(location)).Contains("There is a newer backup: ", StringComparison.Ordinal));
+
+        Assert.Contains("WARNING: --backup-to may have a newer backup", await PreviewAsync($"{location}-unmounted"), StringComparison.Ordinal);
+
+        async Task<string> PreviewAsync(string flag) =>
+            (await RecoverAsync("no", $"--data-dir={members[0].DataDir}", "--name=a", $"--initial-advertise-peer-urls={members[0].PeerUrl}", flag)).Output;
+    }
+
     /// <summary>Two members start before their volumes are mounted, with <c>--restore-from</c> left in their flags.</summary>
     [InteropFact("etcdctl")]
     public async Task A_restore_at_start_waits_for_the_member_that_may_have_newer_data()

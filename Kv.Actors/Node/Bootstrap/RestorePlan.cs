@@ -143,12 +143,8 @@ internal sealed record RestorePlan
 
     /// <summary>Returns the plan with those of some timelines in <see cref="Newer"/> that have later data.</summary>
     /// <param name="ends">See <see cref="FoundBackups.Timelines"/>.</param>
-    public RestorePlan Beside(IReadOnlyList<StoredBackup> ends, KvSettings settings)
-    {
-        var owner = OwnerOf(settings);
-        var later = ends.Where(end => BackupSearch.HasLaterData(end, Backup, owner));
-        return this with { Newer = [.. BackupHistory.Of(Newer.Concat(later)).SelectMany(static history => history.Backups)] };
-    }
+    public RestorePlan Beside(IReadOnlyList<StoredBackup> ends, KvSettings settings) =>
+        this with { Newer = BackupSearch.WithLater(Newer, ends, Backup, OwnerOf(settings)) };
 
     /// <summary>Describes a member by the cluster that its flags would bootstrap.</summary>
     public static BackupOwner OwnerOf(KvSettings settings)

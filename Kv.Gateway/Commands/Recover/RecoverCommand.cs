@@ -32,6 +32,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
 
     private bool _hasDownloaded;
 
+    private static HostServices Host { get; } = HostServices.Real with { OpenObjectStore = ObjectStores.Open };
+
     public static CommandDefinition Definition { get; } = new(
         "recover", "After a disaster: makes a stopped member continue alone, restores a backup, or puts earlier data back.", RecoverArguments.Usage,
         ParseAndRunAsync)
@@ -127,7 +129,13 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
     {
         var state = await ReadAsync(suffix: "").ConfigureAwait(false);
         recovery.UseCurrent(state);
+        var unread = await recovery.ReadTimelinesAsync(Host).ConfigureAwait(false);
         var later = recovery.FindLaterBackup() is { } backup ? $"\nThere is {backup}. To continue with that instead, answer no and add --restore-from." : "";
+        if (unread is not null)
+        {
+            later += $"\nWARNING: {unread}";
+        }
+
         if (recovery.FindForcedMember() is { } forced)
         {
             later += $"\nWARNING: {forced} has already continued without this member. If it still runs, answer no and add this member to it: "
@@ -170,9 +178,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverArguments r
             recovery.UseCurrent(state);
         }
 
-        var host = HostServices.Real with { OpenObjectStore = ObjectStores.Open };
-        var reporter = new RestoreReporter(host.Clock, output.WriteLine, output.WriteLine);
-        var backup = await recovery.ReadBackupAsync(host, BeginDownload, reporter).ConfigureAwait(false);
+        var reporter = new RestoreReporter(Host.Clock, output.WriteLine, output.WriteLine);
+        var backup = await recovery.ReadBackupAsync(Host, BeginDownload, reporter).ConfigureAwait(false);
         var existingData = content is null ? "no data" : $"{content}: it is set aside (*.set-aside), and kvactors recover --put-back brings it back";
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"""
             {backup.Path} holds revision {backup.Revision}, {backup.Keys} keys.{Lines("", backup.Warnings)}

@@ -105,8 +105,15 @@ internal static class BackupSearch
         return [.. newestFirst.Where(other => catalog.Verify(other) is not null)];
     }
 
+    /// <summary>Adds to the result of <see cref="NewerThan"/> those ends of timelines that have later data too, and keeps the order.</summary>
+    public static IReadOnlyList<StoredBackup> WithLater(IEnumerable<StoredBackup> files, IEnumerable<StoredBackup> ends, StoredBackup backup, BackupOwner owner)
+    {
+        var later = ends.Where(end => HasLaterData(end, backup, owner));
+        return [.. BackupHistory.Of(files.Concat(later)).SelectMany(static history => history.Backups)];
+    }
+
     /// <summary>Whether a backup of either kind has later data than another one, and is the member's or continues that one on other machines.</summary>
-    public static bool HasLaterData(StoredBackup other, StoredBackup backup, BackupOwner owner)
+    private static bool HasLaterData(StoredBackup other, StoredBackup backup, BackupOwner owner)
     {
         var continuesIt = backup.Lineage.Id != 0 && (other.Lineage.Id == backup.Lineage.Id || other.Lineage.Replaces(backup.Lineage));
         return (continuesIt || owner.Owns(other)) && IsLater(other, backup);
