@@ -93,7 +93,8 @@ internal sealed class Authenticator
 
         if (Jwt is not null)
         {
-            return Jwt.Find(token, _node.Status.Lineage) is { } signed ? state.WithToken(signed, token) : KvError.InvalidAuthToken;
+            var continued = _node.PublishedState.Current.Kv.Skipped.End;
+            return Jwt.Find(token, _node.Status.Lineage, continued) is { } signed ? state.WithToken(signed, token) : KvError.InvalidAuthToken;
         }
 
         return _node.Tokens.FindUser(token, state, MonotonicTime.Now(_clock)) is { } user

@@ -15,8 +15,8 @@ namespace Kv.Gateway.Auth;
 /// <code>
 ///  { "exp": 1766074500, "revision": 7, "username": "alice" }      revision: the auth revision at which it was signed
 /// </code>
-/// As in etcd, <c>exp</c> and <c>nbf</c> are optional. The further claim <c>lineage</c> ends a token at a restore, after which the auth revisions are
-/// used again, and the random <c>jti</c> keeps a logout from ending another login of the same second.
+/// As in etcd, <c>exp</c> and <c>nbf</c> are optional. The further claims <c>lineage</c> and <c>continued</c> end a token when the cluster goes back in
+/// time, after which the auth revisions are used again. The random <c>jti</c> keeps a logout from ending another login of the same second.
 /// Thread-safe. Valid tokens are cached until they expire, so each signature is checked once.
 /// </remarks>
 internal sealed class JwtTokens
@@ -60,21 +60,24 @@ internal sealed class JwtTokens
     public bool CanSign => _sign is not null;
 
     /// <summary>Signs a token for a user, valid for an auth revision.</summary>
-    public string Sign(AuthCaller user, ulong lineage = 0) => _handler.CreateToken(
+    /// <param name="continued">The revision at which the store last continued after skipped ones; 0 if it has skipped none.</param>
+    public string Sign(AuthCaller user, ulong lineage = 0, long continued = 0) => _handler.CreateToken(
         string.Create(
             CultureInfo.InvariantCulture,
             $$"""{"exp":{{(_clock.GetUtcNow() + _life).ToUnixTimeSeconds()}},"revision":{{user.Revision}}"""
-                + $$""","username":"{{JsonEncodedText.Encode(user.User)}}","lineage":"{{lineage}}","jti":"{{Guid.NewGuid():N}}"}"""),
+                + $$""","username":"{{JsonEncodedText.Encode(user.User)}}","lineage":"{{lineage}}","continued":{{continued}}"""
+                + $$""","jti":"{{Guid.NewGuid():N}}"}"""),
         _sign ?? throw new InvalidOperationException("this member has no key to sign with"));
 
     /// <summary>Returns the user of a token; null when it is invalid or has expired.</summary>
     /// <param name="lineage">This member's lineage; null to accept the tokens of all.</param>
-    public AuthCaller? Find(string token, Lineage? lineage = null)
+    /// <param name="continued">See <see cref="Sign"/>.</param>
+    public AuthCaller? Find(string token, Lineage? lineage = null, long continued = 0)
     {
         var now = _clock.GetUtcNow().ToUnixTimeMilliseconds() / 1000.0;
         if (_valid.TryGetValue(token, out var known))
         {
-            return known.IsValidAt(now) ? known.UserIn(lineage) : null;
+            return known.IsValidAt(now) ? known.UserIn(lineage, continued) : null;
         }
 
         if (Check(token) is not { } claims || !claims.IsValidAt(now))
@@ -88,7 +91,7 @@ internal sealed class JwtTokens
         }
 
         _valid[token] = claims;
-        return claims.UserIn(lineage);
+        return claims.UserIn(lineage, continued);
     }
 
     private Claims? Check(string token)
@@ -98,6 +101,9 @@ internal sealed class JwtTokens
         return result.IsValid && result.SecurityToken is JsonWebToken jwt
             && jwt.TryGetPayloadValue("username", out string user) && !string.IsNullOrEmpty(user) && jwt.TryGetPayloadValue("revision", out ulong revision)
             ? new Claims(new AuthCaller(user, revision), TimeOf(jwt, "nbf", double.MinValue), TimeOf(jwt, "exp", double.MaxValue), LineageOf(jwt))
+            {
+                SignedAfter = jwt.TryGetPayloadValue("continued", out long continued) ? continued : 0,
+            }
             : null;
     }
 
@@ -117,13 +123,16 @@ internal sealed class JwtTokens
 
     private sealed record Claims(AuthCaller User, double NotBefore, double Expires, ulong SignedIn)
     {
+        public long SignedAfter { get; init; }
+
         public bool IsValidAt(double unixSeconds) => NotBefore <= unixSeconds && unixSeconds < Expires;
 
         /// <remarks>A restore on an empty volume does not know every lineage that it replaces.</remarks>
-        public AuthCaller? UserIn(Lineage? lineage)
+        public AuthCaller? UserIn(Lineage? lineage, long continued)
         {
-            var isOfOtherLineage = lineage is { Id: not 0, Ancestors: not [] } && SignedIn != 0 && SignedIn != lineage.Id;
-            return isOfOtherLineage ? null : User;
+            var isOfOtherLineage = lineage is { Id: not 0, Ancestors: not [] } && SignedIn != lineage.Id;
+            var isOfLostHistory = SignedIn != 0 && (isOfOtherLineage || SignedAfter < continued);
+            return isOfLostHistory ? null : User;
         }
     }
 }

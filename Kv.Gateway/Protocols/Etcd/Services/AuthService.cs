@@ -69,7 +69,7 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
                     ? new AuthenticateResponse
                     {
                         Header = node.Status.Header(root.Kv.CurrentRevision),
-                        Token = jwt.Sign(new AuthCaller(request.Name, root.Auth.Revision), root.Lineage.Id),
+                        Token = jwt.Sign(new AuthCaller(request.Name, root.Auth.Revision), root.Lineage.Id, root.Kv.Skipped.End),
                     }
                     : throw ErrorMap.Exception(KvError.VerifyOnlyKey);
             }

@@ -94,6 +94,20 @@ public sealed class JwtTokensTests : IDisposable
         Assert.Equal(_alice, tokens.Find(tokens.Sign(_alice, restored.Id), restored));
     }
 
+    [Fact]
+    public void Skipped_revisions_end_the_earlier_tokens_of_the_same_lineage()
+    {
+        var (key, _) = Keys("HS256");
+        var tokens = New($"jwt,sign-method=HS256,priv-key={key}");
+        var lineage = new Lineage(1, LineageOrigin.Bootstrap, 1);
+        var earlier = tokens.Sign(_alice, lineage.Id);
+        var later = tokens.Sign(_alice, lineage.Id, continued: 900);
+        Assert.Equal(_alice, tokens.Find(earlier, lineage));
+        Assert.Null(tokens.Find(earlier, lineage, continued: 900));
+        Assert.Equal(_alice, tokens.Find(later, lineage, continued: 900));
+        Assert.Equal(_alice, tokens.Find(later, lineage));                         // on a member that lags
+    }
+
     [Theory]
     [MemberData(nameof(Methods))]
     public void A_changed_truncated_or_wrongly_signed_token_is_refused(string method)
