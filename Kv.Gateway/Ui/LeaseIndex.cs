@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Kv.Actors.Model;
 using Kv.Actors.State;
 
@@ -47,7 +45,7 @@ internal sealed record LeaseIndex(IReadOnlyList<LeaseEntry> Leases, IReadOnlyLis
         var (leases, locks) = (new List<LeaseEntry>(root.Leases.Count), new List<LockName>());
         foreach (var lease in root.Leases.InOrder())
         {
-            var (keys, suffix) = (root.LeaseKeys.KeysOf(lease.Id), SuffixOf(lease.Id));
+            var (keys, suffix) = (root.LeaseKeys.KeysOf(lease.Id), LockKeys.SuffixOf(lease.Id));
             string? session = null;
             foreach (var key in keys)
             {
@@ -67,10 +65,6 @@ internal sealed record LeaseIndex(IReadOnlyList<LeaseEntry> Leases, IReadOnlyLis
         locks.Sort(Compare);
         return new LeaseIndex(leases, [.. locks.Where((name, at) => at == 0 || Compare(locks[at - 1], name) != 0)]);
     }
-
-    /// <summary>Returns the end of a contender's key: a slash and the lease id, as Go formats a signed number in hexadecimal.</summary>
-    public static byte[] SuffixOf(LeaseId lease) => Encoding.ASCII.GetBytes(
-        lease.Value < 0 ? "/-" + (0 - (ulong)lease.Value).ToString("x", CultureInfo.InvariantCulture) : $"/{lease}");
 
     private static LockName? LockOf(byte[] key, byte[] suffix, IInventory inventory)
     {

@@ -8,7 +8,7 @@ namespace Kv.Gateway.Ui;
 internal sealed record QueuedKey(KeyVersion Key, bool Holds)
 {
     /// <summary>Whether the key is named after its lease. Any other key under the lock's name blocks the contenders behind it too.</summary>
-    public bool IsContender => !Key.Lease.IsNone && Key.Key.AsSpan().EndsWith(LeaseIndex.SuffixOf(Key.Lease));
+    public bool IsContender => !Key.Lease.IsNone && Key.Key.AsSpan().EndsWith(LockKeys.SuffixOf(Key.Lease));
 }
 
 /// <summary>The queue of a lock or an election, in the order in which its keys were created.</summary>

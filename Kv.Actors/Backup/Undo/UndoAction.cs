@@ -15,6 +15,9 @@ internal enum UndoAction
     /// <summary>The key's old lease no longer exists. Without it, a dead lock or registration would never expire.</summary>
     LeaseGone,
 
+    /// <summary>The key was that of a lock or an election. Its owner may have released it, and it would then block all others.</summary>
+    Released,
+
     /// <summary>The key has a lease that it did not have then, so a running client owns it.</summary>
     Leased,
 

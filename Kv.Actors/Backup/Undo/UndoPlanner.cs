@@ -13,6 +13,7 @@ internal readonly record struct KeysAt(MvccRoot Root, long Revision);
 ///  1                 2                 Revert
 ///  -                 2                 Delete
 ///  1, lease A        - or 2            Recreate or Revert, attached to A; LeaseGone if A no longer exists
+///  a lock's key      -                 Released
 ///  anything else     2, lease B        Leased: an undo never takes a key from its lease
 /// </code></remarks>
 /// <param name="scope">The selected keys.</param>
@@ -80,6 +81,15 @@ internal sealed class UndoPlanner(UndoScope scope, KeysAt old, KeysAt current, F
             return UndoAction.LeaseGone;
         }
 
-        return now is null ? UndoAction.Recreate : UndoAction.Revert;
+        if (now is not null)
+        {
+            return UndoAction.Revert;
+        }
+
+        return IsContender(then) ? UndoAction.Released : UndoAction.Recreate;
     }
+
+    /// <remarks>The registration of a service may end in its lease id too.</remarks>
+    private static bool IsContender(KeyVersion version) =>
+        !version.Lease.IsNone && version.Key.AsSpan().EndsWith(LockKeys.SuffixOf(version.Lease)) && !version.Key.AsSpan().StartsWith("services/"u8);
 }

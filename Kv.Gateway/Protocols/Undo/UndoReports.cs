@@ -54,6 +54,7 @@ internal static class UndoReports
         UndoAction.Revert => ("revert", isDone ? "changed back" : "to change back"),
         UndoAction.Delete => ("delete", isDone ? "deleted" : "to delete"),
         UndoAction.LeaseGone => ("lease-gone", "skipped (the old lease no longer exists)"),
+        UndoAction.Released => ("released", "skipped (a lock or an election that its owner may have left)"),
         UndoAction.Leased => ("leased", "skipped (attached to another lease since then)"),
         UndoAction.Reserved => ("reserved", "skipped (data of Consul's API, the v2 API or Akka, which needs a prefix of its own)"),
         UndoAction.Changed => ("changed", "skipped (changed after the preview)"),

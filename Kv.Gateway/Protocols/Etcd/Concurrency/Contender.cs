@@ -1,5 +1,5 @@
-using System.Globalization;
 using Google.Protobuf;
+using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Gateway.Concurrency;
@@ -22,7 +22,7 @@ namespace Kv.Gateway.Concurrency;
 internal sealed class Contender(ByteString name, long lease)
 {
     /// <summary>The key: the place in the queue.</summary>
-    public ByteString Key { get; } = ByteString.CopyFrom([.. name.Span, (byte)'/', .. System.Text.Encoding.ASCII.GetBytes(Hex(lease))]);
+    public ByteString Key { get; } = ByteString.CopyFrom([.. name.Span, .. LockKeys.SuffixOf(new LeaseId(lease))]);
 
     public long Lease => lease;
 
@@ -105,10 +105,6 @@ internal sealed class Contender(ByteString name, long lease)
         Compare = { CreatedAt(key, revision) },
         Success = { new RequestOp { RequestPut = new PutRequest { Key = key, Value = value, Lease = lease } } },
     };
-
-    /// <summary>Formats a signed number in hexadecimal, as Go does.</summary>
-    private static string Hex(long number) =>
-        number < 0 ? "-" + (0 - (ulong)number).ToString("x", CultureInfo.InvariantCulture) : number.ToString("x", CultureInfo.InvariantCulture);
 
     private static RequestOp Range(RangeRequest range) => new() { RequestRange = range };
 

@@ -34,6 +34,19 @@ public sealed class UndoPlannerTests
         Assert.Equal(expected, string.Concat(Steps(Scope(["k"]), to).Select(static step => step.Action)));
     }
 
+    [Theory]
+    [InlineData("jobs/1", "v@1", "Released")]
+    [InlineData("jobs/1", "v@2", "Recreate")]
+    [InlineData("jobs/11", "v@1", "Recreate")]
+    [InlineData("jobs/0", "v", "Recreate")]
+    [InlineData("services/orders/1", "v@1", "Recreate")]
+    public void A_released_lock_is_not_taken_again(string key, string then, string expected)
+    {
+        var to = Set(key, then);
+        Set(key, null);
+        Assert.Equal(expected, string.Concat(Steps(Scope([key]), to).Select(static step => step.Action)));
+    }
+
     [Fact]
     public void Overlapping_prefixes_and_keys_select_each_key_once_in_order()
     {
