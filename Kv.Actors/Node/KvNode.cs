@@ -65,7 +65,7 @@ public sealed partial class KvNode : IAsyncDisposable
         (_setup, _directory, _ownsSystem) = (setup, directory, plan.OwnsSystem);
         _parts = RunningCore.Create(system, setup, actors, topLevel, _stopping.Token);
         Gate = new RequestGate(_parts, ReleaseHistoryAsync);
-        _snapshots = new ClientSnapshots(setup.Member.Retained, setup.Shared.Executor, setup.Shared.Clock);
+        _snapshots = new ClientSnapshots(setup.Member.Retained, setup.Shared.Executor, setup.Shared.Clock, setup.Member.Checkpoints.Segments.Values);
         Takeover = new TakeoverReplicator(setup, disk, directory.SnapPath);
         Backup = new BackupFeature(_parts);
         ContinuousBackup = new ContinuousBackupFeature(_parts, _stopping.Token);

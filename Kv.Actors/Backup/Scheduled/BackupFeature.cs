@@ -23,6 +23,7 @@ internal sealed class BackupFeature(RunningCore node) : NodeFeature
             var writer = new BackupWriter(setup.Host.Disk, backup, owner, shared.Clock, BackupFile.LogOf(setup.Identity.Log))
             {
                 KeyFile = setup.Settings.ContinuousBackup.KeyFile,
+                Values = member.Checkpoints.Segments.Values,
             };
             node.TopLevel.Start(ActorProps.Of(() => new BackupActor(backup, writer, member, shared, status => _status = status)), "backup");
         }

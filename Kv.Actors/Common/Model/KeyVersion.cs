@@ -139,12 +139,15 @@ public sealed class KeyVersion
         : _checksum;
 
     /// <summary>Verifies a value in memory, before a file gives it a new checksum. A value in a file is verified by each read.</summary>
+    /// <param name="stop">Stops the node for a changed value, while the log or an older checkpoint still has the right one; null without a node.</param>
     /// <exception cref="ChangedValueException">The value has changed.</exception>
-    internal void VerifyValue()
+    internal void VerifyValue(Action<Exception>? stop)
     {
         if (ValueChecksum() != _checksum)
         {
-            throw new ChangedValueException(ModRevision);
+            var changed = new ChangedValueException(ModRevision);
+            stop?.Invoke(changed);
+            throw changed;
         }
     }
 

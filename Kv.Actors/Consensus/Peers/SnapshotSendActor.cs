@@ -114,7 +114,8 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
     private void Write(SnapshotSource source, StoreRoot root)
     {
         var self = Self;
-        _setup.Shared.Executor.Run("snapshot send", () => source.Write(root, () => self.Tell(new SourceGrew(source), ActorRefs.NoSender)))
+        var values = _setup.Member.Checkpoints.Segments.Values;
+        _setup.Shared.Executor.Run("snapshot send", () => source.Write(root, () => self.Tell(new SourceGrew(source), ActorRefs.NoSender), values))
             .PipeTo(self, success: () => new SourceGrew(source), failure: cause => new SourceFailed(source, cause));
         CarryOut(_snapshots.Add(source, Now));
     }

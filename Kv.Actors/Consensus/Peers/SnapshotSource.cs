@@ -53,9 +53,10 @@ internal sealed class SnapshotSource : ISnapshotSource
     /// <summary>Writes the state, once.</summary>
     /// <param name="root">The same as for <see cref="Create"/>.</param>
     /// <param name="grown">Called on this thread when more can be sent; not again before <see cref="TakeGrown"/>.</param>
+    /// <param name="values">The node's values, through which a changed value stops it.</param>
     /// <exception cref="IOException">The disk is full or failing.</exception>
-    public void Write(StoreRoot root, Action grown) => _file.Write(
-        writer => EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), root.Kv.Records().Select(Verified)),
+    public void Write(StoreRoot root, Action grown, ValuePlacement? values = null) => _file.Write(
+        writer => EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), root.Kv.Records().Select(one => Verified(one, values))),
         () =>
         {
             if (Interlocked.Exchange(ref _told, 1) == 0)
@@ -84,9 +85,9 @@ internal sealed class SnapshotSource : ISnapshotSource
         _snapshots.Disk.Delete(_file.Path);
     }
 
-    private static KeyVersion Verified(KeyVersion record)
+    private static KeyVersion Verified(KeyVersion record, ValuePlacement? values)
     {
-        record.VerifyValue();
+        record.VerifyValue(values?.ReadFailed);
         return record;
     }
 }

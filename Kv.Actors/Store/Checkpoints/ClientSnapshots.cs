@@ -4,7 +4,7 @@ using Kv.Persistence.Threading;
 namespace Kv.Actors.Snapshots;
 
 /// <summary>Opens snapshots for clients, a few at a time, because each begins with a sort and a pass over all records.</summary>
-internal sealed class ClientSnapshots(RetainedStates retained, BackgroundExecutor executor, TimeProvider clock)
+internal sealed class ClientSnapshots(RetainedStates retained, BackgroundExecutor executor, TimeProvider clock, ValuePlacement? values = null)
 {
     /// <summary>The number of snapshots that are being opened at a time. Further callers wait, but never for a slow reader.</summary>
     internal const int MaxOpening = 2;
@@ -34,7 +34,7 @@ internal sealed class ClientSnapshots(RetainedStates retained, BackgroundExecuto
         var state = retained.Add(root.Kv.Stats);               // first, because a compaction can end while the file is measured
         try
         {
-            return new SnapshotStream(ExportedDatabase.Of(root), state, executor, clock);
+            return new SnapshotStream(ExportedDatabase.Of(root, values?.ReadFailed), state, executor, clock);
         }
         catch
         {

@@ -31,7 +31,7 @@ internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, 
         records.AddRange(root.Kv.Records());                   // only once, because sorting the records that survived a compaction is slow
         foreach (var record in records)
         {
-            ValuePlacement.Verify(record, values);
+            record.VerifyValue(values?.ReadFailed);
         }
 
         _records = records;

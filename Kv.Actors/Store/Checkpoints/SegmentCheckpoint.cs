@@ -349,7 +349,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
 
     private int Add(SegmentWriter writer, KeyVersion record)
     {
-        ValuePlacement.Verify(record, store.Values);
+        record.VerifyValue(store.Values?.ReadFailed);
         var value = record.InFile is null ? record.ReadValue().Span : Read(record);
         var id = new RecordId(record.ModRevision, record.Sub);
         var weight = KvWire.BoltBytes(record);

@@ -74,22 +74,6 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <summary>Called on any thread when a read fails, or a value in memory has changed. The node must then stop.</summary>
     public Action<Exception>? ReadFailed { get; set; }
 
-    /// <summary>Verifies a value for a checkpoint. A changed value stops the node, while the log or an older checkpoint still has the right one.</summary>
-    /// <param name="values">The node's values; null if no node runs on this state.</param>
-    /// <exception cref="ChangedValueException">The value has changed.</exception>
-    public static void Verify(KeyVersion record, ValuePlacement? values)
-    {
-        try
-        {
-            record.VerifyValue();
-        }
-        catch (ChangedValueException changed)
-        {
-            values?.ReadFailed?.Invoke(changed);
-            throw;
-        }
-    }
-
     /// <summary>Whether a checkpoint would free memory that the member needs. Without writes, nothing else moves the values.</summary>
     /// <param name="saved">The segments of the last checkpoint; null if there is none.</param>
     public bool WantsCheckpoint(MvccRoot root, SavedSegments? saved)

@@ -14,12 +14,15 @@ namespace Kv.Actors.State;
 /// <param name="records">The records in revision order. Each write enumerates them once.</param>
 internal sealed class ExportedDatabase(MvccRoot keys, EtcdMetadata metadata, IEnumerable<KeyVersion> records)
 {
+    private Action<Exception>? Stop { get; init; }
+
     /// <summary>Collects a state's records. It keeps 8 bytes for each record at or below the compact revision.</summary>
-    public static ExportedDatabase Of(StoreRoot root)
+    /// <param name="stop">See <see cref="KeyVersion.VerifyValue"/>.</param>
+    public static ExportedDatabase Of(StoreRoot root, Action<Exception>? stop = null)
     {
         var compacted = root.Kv.CompactedRecords();
         var later = root.Kv.ReadHistory(root.Kv.CompactRevision + 1, int.MaxValue, long.MaxValue);
-        return new ExportedDatabase(root.Kv, EtcdMetadataMapper.From(root), compacted.Concat(later));
+        return new ExportedDatabase(root.Kv, EtcdMetadataMapper.From(root), compacted.Concat(later)) { Stop = stop };
     }
 
     /// <summary>Writes all buckets. The caller finishes the writer.</summary>
@@ -97,9 +100,9 @@ internal sealed class ExportedDatabase(MvccRoot keys, EtcdMetadata metadata, IEn
         EtcdSchema.WriteAfterKeys(keys, metadata, sink);
     }
 
-    private static void Add(BoltWriter writer, KeyVersion record)
+    private void Add(BoltWriter writer, KeyVersion record)
     {
-        record.VerifyValue();
+        record.VerifyValue(Stop);
         KvWire.WriteRecordValue(Reserve(writer, record), record);
     }
 

@@ -42,6 +42,9 @@ internal sealed class BackupWriter
     /// <summary>The file with the encryption keys; empty for no encryption. It is read at each poll, so a new key needs no restart.</summary>
     public string KeyFile { get; init; } = "";
 
+    /// <summary>The node's values, through which a changed value stops it; null without a node.</summary>
+    public ValuePlacement? Values { get; init; }
+
     private DateTime Now => _clock.GetUtcNow().UtcDateTime;
 
     /// <summary>Polls the directory, and writes a backup if one is due and no other member is writing it.</summary>
@@ -199,7 +202,7 @@ internal sealed class BackupWriter
                 writer =>
                 {
                     isCreated = true;
-                    ExportedDatabase.Of(state).WriteTo(writer);
+                    ExportedDatabase.Of(state, Values?.ReadFailed).WriteTo(writer);
                     records = writer.Records;
                 },
                 file =>

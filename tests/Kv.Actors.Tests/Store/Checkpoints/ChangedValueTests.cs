@@ -42,28 +42,30 @@ public sealed class ChangedValueTests
     }
 
     [Fact]
-    public void A_snapshot_for_a_member_of_format_1_fails()
+    public void A_snapshot_for_a_member_of_format_1_stops_the_member()
     {
         _member.Put(5);
         ChangeFirstValue();
         var source = SnapshotSource.Create(_member.State.Snapshots, [1], _member.Root);
 
-        var failure = Assert.ThrowsAny<IOException>(() => source.Write(_member.Root, static () => { }));
+        var failure = Assert.ThrowsAny<IOException>(() => source.Write(_member.Root, static () => { }, _member.Segments.Values));
         source.Delete();
         Assert.StartsWith(Message, failure.Message, StringComparison.Ordinal);
+        Assert.Same(failure, Assert.Single(_member.ReadFailures));
     }
 
     [Fact]
-    public void A_backup_and_a_snapshot_for_a_client_fail()
+    public void A_backup_and_a_snapshot_for_a_client_stop_the_member()
     {
         _member.Put(5);
         ChangeFirstValue();
-        var database = ExportedDatabase.Of(_member.Root);
+        var database = ExportedDatabase.Of(_member.Root, _member.ReadFailures.Add);
 
         var backup = Assert.ThrowsAny<IOException>(() => database.WriteTo(new BoltWriter(Stream.Null)));
         var snapshot = Assert.ThrowsAny<IOException>(() => database.Pieces(database.Measure(), pieceBytes: 4096).Count());
         Assert.StartsWith(Message, backup.Message, StringComparison.Ordinal);
         Assert.StartsWith(Message, snapshot.Message, StringComparison.Ordinal);
+        Assert.Equal<Exception>([backup, snapshot], _member.ReadFailures);
     }
 
     private void ChangeFirstValue()
