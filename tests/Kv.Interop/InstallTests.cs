@@ -67,6 +67,9 @@ public sealed partial class InstallTests : IDisposable
             install -D -m 644 release /var/lib/kvactors/member/kvactors-release
             {{manual[0].Split('\n')[0]}}
             journalctl --unit kvactors | grep -o 'need kvactors 9.8.7 or later' | head -1
+            touch /etc/kvactors/backup.key /etc/kvactors/server.key
+            {{manual[2].Split('\n')[1]}}
+            test "$(ls /etc/kvactors)" = backup.key
             """, files);
         Assert.Equal("OK\nOK\nafter-the-package\nbut-before-the-restart\ngreeting\nhello\nmember\nneed kvactors 9.8.7 or later\n", run.Succeeded());
         Assert.Contains("kvactors: version 0.5.0 keeps running until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
