@@ -13,10 +13,12 @@ internal sealed record WayBack(int Members, Func<ProcessCluster, Task> KeepAsync
         ["restore at start-up"] = new(1, SaveSnapshotAsync, RestoreAtStartAsync),
         ["recover --restore-from"] = new(3, SaveSnapshotAsync, RestoreByCommandAsync),
         ["continuous backup"] = new(1, UploadAsync, RestoreAtStartAsync),
+        ["scheduled backup"] = new(1, ScheduleAsync, RestoreAtStartAsync),
         ["salvage"] = new(1, SalvageAsync, RestoreByCommandAsync),
         ["copied directory"] = new(1, CopyAsync, PutCopiesBackAsync),
         ["copied majority"] = new(3, CopyAsync, PutCopiesBackAsync),
         ["recover"] = new(3, StopFirstAsync, RecoverFirstAsync),
+        ["recover on a replica"] = new(2, StopFirstAsReplicaAsync, RecoverReplicaAsync),
         ["--force-new-cluster"] = new(3, StopFirstAsync, ForceFirstAsync),
     };
 
@@ -30,13 +32,16 @@ internal sealed record WayBack(int Members, Func<ProcessCluster, Task> KeepAsync
         await snapshot.CopyToAsync(file);
     }
 
-    private static async Task UploadAsync(ProcessCluster cluster)
+    private static Task UploadAsync(ProcessCluster cluster) => BackUpAsync(cluster[0], "--backup-to", "uploaded a base");
+
+    private static Task ScheduleAsync(ProcessCluster cluster) => BackUpAsync(cluster[0], "--backup-dir", "saved and verified a backup");
+
+    private static async Task BackUpAsync(KvServer member, string flag, string done)
     {
-        var member = cluster[0];
         await member.TerminateAsync();
-        member.UseFlags($"--backup-to={Directory.CreateDirectory(Kept(member)).FullName}");
+        member.UseFlags($"{flag}={Directory.CreateDirectory(Kept(member)).FullName}");
         await member.LaunchAsync();
-        await member.LogHasAsync("uploaded a base");
+        await member.LogHasAsync(done);
         await member.TerminateAsync();                         // uploads the last changes
         member.UseFlags();
         await member.LaunchAsync();
@@ -67,6 +72,24 @@ internal sealed record WayBack(int Members, Func<ProcessCluster, Task> KeepAsync
         await cluster[0].TerminateAsync();
     }
 
+    private static async Task StopFirstAsReplicaAsync(ProcessCluster cluster)
+    {
+        var (replica, voter) = (cluster[0], cluster[1]);
+        await voter.TerminateAsync();
+        voter.UseFlags("--strict-reconfig-check=false");       // the check refuses changes soon after a start
+        await voter.LaunchAsync();
+        await using var kv = new KvClient(voter.Url);
+        var members = await kv.Cluster.ListMembersAsync();
+        replica.ExpectExit();
+        await kv.Cluster.RemoveMemberAsync(members.Single(member => member.Name == replica.Name).Id);
+        await replica.EndAsync();
+        Directory.Delete(replica.DataDir, recursive: true);
+        await kv.Cluster.AddLearnerAsync(replica.PeerUrl);
+        replica.UseFlags("--initial-cluster-state=existing", "--replica");
+        await replica.LaunchAsync();
+        await StopFirstAsync(cluster);
+    }
+
     private static Task<IEnumerable<KvServer>> RestoreAtStartAsync(ProcessCluster cluster)
     {
         Directory.Delete(cluster[0].DataDir, recursive: true);
@@ -94,6 +117,13 @@ internal sealed record WayBack(int Members, Func<ProcessCluster, Task> KeepAsync
     private static async Task<IEnumerable<KvServer>> RecoverFirstAsync(ProcessCluster cluster)
     {
         await RecoverAsync(cluster, cluster[0]);
+        return [cluster[0]];
+    }
+
+    private static async Task<IEnumerable<KvServer>> RecoverReplicaAsync(ProcessCluster cluster)
+    {
+        await RecoverAsync(cluster, cluster[0], "--replica");
+        cluster[0].UseFlags();
         return [cluster[0]];
     }
 
