@@ -106,6 +106,10 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
         MergesChanges ? ReadAhead.MergeAsync(WatchAsync(prefix, from, CancellationToken.None), cancel) : WatchAsync(prefix, from, cancel);
 
     /// <inheritdoc/>
+    public Task<bool> IsSkippedAsync(byte[] key, long revision, CancellationToken cancel) =>
+        CallAsync(() => new HistoryProbe(client, key).IsSkippedAsync(revision, cancel));
+
+    /// <inheritdoc/>
     public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => CallAsync(async () =>
     {
         var hasAlarm = await HasAlarmAsync(cancel).ConfigureAwait(false);

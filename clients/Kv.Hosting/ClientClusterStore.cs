@@ -1,6 +1,8 @@
+using System.Text;
 using Grpc.Core;
 using Kv.Actors.Clustering;
 using Kv.Client;
+using Kv.Client.Watching;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Hosting;
@@ -38,6 +40,10 @@ internal sealed partial class ClientClusterStore : IClusterStore, IAsyncDisposab
         var entries = await _kv.ListAsync(_keys).ConfigureAwait(false);
         return ClusterView.Of(entries.Revision, entries.Select(KeyOf));
     });
+
+    /// <inheritdoc/>
+    public Task<bool> IsSkippedAsync(long revision) =>
+        AskAsync(() => new HistoryProbe(_kv, Encoding.UTF8.GetBytes(ClusterNode.Prefix)).IsSkippedAsync(revision, _ended.Token));
 
     /// <inheritdoc/>
     public Task<IClusterLease> GrantAsync(TimeSpan ttl) =>

@@ -49,6 +49,8 @@ internal sealed class MemberEventAdapter(Member.IEventStore store) : IEventStore
         ReadAhead.MergeAsync(
             store.ChangesAsync(prefix, from, CancellationToken.None).Select<Member.EventStoreChanges, EventStoreChanges>(ConvertAsync), cancel);
 
+    public Task<bool> IsSkippedAsync(byte[] key, long revision, CancellationToken cancel) => CallAsync(store.IsSkippedAsync(key, revision, cancel));
+
     public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => CallAsync(store.IsOutOfSpaceAsync(cancel));
 
     public TaskCompletionSource<T> Promise<T>() => store.Promise<T>();

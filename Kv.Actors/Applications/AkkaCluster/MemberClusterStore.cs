@@ -22,6 +22,9 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
     public async Task<ClusterView> ReadAsync() => ViewOf(Unwrap(await services.Read(CancellationToken.None).ConfigureAwait(false)).Kv);
 
     /// <inheritdoc/>
+    public Task<bool> IsSkippedAsync(long revision) => Task.FromResult(services.PublishedState.Current.Kv.Skipped.Contains(revision));
+
+    /// <inheritdoc/>
     public async Task<IClusterLease> GrantAsync(TimeSpan ttl)
     {
         var asked = MonotonicTime.Now(services.Clock);

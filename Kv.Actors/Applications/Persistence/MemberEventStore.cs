@@ -125,6 +125,10 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     }
 
     /// <inheritdoc/>
+    public async Task<bool> IsSkippedAsync(byte[] key, long revision, CancellationToken cancel) =>
+        (await RootAsync(atLeast: 0, cancel).ConfigureAwait(false)).Skipped.Contains(revision);
+
+    /// <inheritdoc/>
     public async Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) =>
         (await ServicesAsync().ConfigureAwait(false)).PublishedState.Current.Alarms.HasNoSpace;
 

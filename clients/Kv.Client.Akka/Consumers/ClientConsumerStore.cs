@@ -44,33 +44,10 @@ internal sealed class ClientConsumerStore : IConsumerStore
         return commit.Made[0] ? commit.Revision : null;
     }
 
-    public async Task<bool> IsCompactedAsync(ConsumerKeys keys, long revision, CancellationToken cancel)
-    {
-        try
-        {
-            await _client.GetAsync(keys.Position, new KvReadOptions { Revision = revision, KeysOnly = true }, cancel).ConfigureAwait(false);
-            return false;
-        }
-        catch (KvCompactedException)
-        {
-            return true;
-        }
-    }
+    public Task<bool> IsCompactedAsync(ConsumerKeys keys, long revision, CancellationToken cancel) =>
+        new HistoryProbe(_client, keys.Position).IsCompactedAsync(revision, cancel);
 
-    /// <remarks>The protocol reports the compact revision only when it ends a watch.</remarks>
-    public async Task<long> FindOldestAsync(ConsumerKeys keys, CancellationToken cancel)
-    {
-        const long First = 1;
-        if (!await IsCompactedAsync(keys, First, cancel).ConfigureAwait(false))
-        {
-            return First;
-        }
-
-        var position = new WatchPosition(First);
-        var watcher = new Watcher(_client.Connection, keys.Position, new KvWatchOptions(), position);
-        await watcher.FollowAsync(cancel).AnyAsync(cancel).ConfigureAwait(false);
-        return Math.Max(First, position.CompactRevision);
-    }
+    public Task<long> FindOldestAsync(ConsumerKeys keys, CancellationToken cancel) => new HistoryProbe(_client, keys.Position).FindOldestAsync(cancel);
 
     public async Task<(KeyChange[] Entries, bool HasMore)> ListAsync(ConsumedRange range, CancellationToken cancel)
     {

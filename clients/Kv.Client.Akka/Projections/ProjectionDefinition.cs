@@ -23,7 +23,7 @@ internal sealed record ProjectionDefinition(
 
     /// <summary>Reads the stored and future events after an offset.</summary>
     public IAsyncEnumerable<StoredEvent> Follow(long after) =>
-        RestoreCheck.FollowAsync(Store.Events, Journal.Keys, store => Query(store, after, isLive: true), CancellationToken.None);
+        RestoreCheck.FollowAsync(Store.Events, Journal.Keys, start: null, store => Query(store, after, isLive: true), CancellationToken.None);
 
     /// <summary>Reads the stored events after an offset.</summary>
     public IAsyncEnumerable<StoredEvent> Read(long after) => Query(Patient, after, isLive: false);

@@ -1,3 +1,5 @@
+using Akka.Persistence.Query;
+using Akka.Streams.Dsl;
 using Kv.Client.Akka;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -6,7 +8,7 @@ using static Kv.Actors.Tests.Events.PersistenceSpec;
 
 namespace Kv.Client.Tests.Akka;
 
-/// <summary>Tests persistent actors on a member that was restored from its continuous backup in a real S3 server.</summary>
+/// <summary>Tests persistent actors on a member that was restored from a backup.</summary>
 [SystemTier(Suite.Core)]
 public sealed class PersistenceRestoreTests
 {
@@ -30,5 +32,30 @@ public sealed class PersistenceRestoreTests
         Assert.Equal("3: a+b c", await after.ContentOfAsync("cart"));
         await after.SendAsync("cart", new Add("d"));
         Assert.Equal("4: a+b c d", await after.ContentOfAsync("cart"));
+    }
+
+    [Fact]
+    public async Task A_query_fails_if_it_resumes_after_a_lost_event()
+    {
+        var way = WayBack.All["restore at start-up"];
+        await using var cluster = await ProcessCluster.StartAsync(way.Members);
+        await using var shop = await PersistentApplication.StartAsync(akka => akka.WithKvPersistence(cluster[0].Url));
+        await shop.SendAsync("kept", new Add("a"));
+        await way.KeepAsync(cluster);
+        await shop.SendAsync("lost", new Add("b"));
+        var seen = await ReadAsync(shop.Queries.CurrentAllEvents(Offset.NoOffset()));
+
+        await cluster.KillAsync();
+        await way.PrepareAsync(cluster);
+        await cluster.LaunchAsync();
+        await shop.SendAsync("new", new Add("c"));
+
+        Assert.Equal("new", Assert.Single(await ReadAsync(shop.Queries.CurrentAllEvents(seen[0].Offset))).PersistenceId);
+        await Assert.ThrowsAsync<InvalidDataException>(() => ReadAsync(shop.Queries.CurrentAllEvents(seen[1].Offset)));
+        await Assert.ThrowsAsync<InvalidDataException>(() => ReadAsync(shop.Queries.AllEvents(seen[1].Offset).Take(1)));
+        Assert.Empty(await ReadAsync(shop.Queries.CurrentAllEvents(Offset.Sequence(long.MaxValue))));
+
+        async Task<IReadOnlyList<EventEnvelope>> ReadAsync(Source<EventEnvelope, global::Akka.NotUsed> query) =>
+            await query.RunWith(Sink.Seq<EventEnvelope>(), shop.System);
     }
 }

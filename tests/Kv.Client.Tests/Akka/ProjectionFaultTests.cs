@@ -187,6 +187,8 @@ public sealed class ProjectionFaultTests
 
         public IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, CancellationToken cancel) => store.ChangesAsync(prefix, from, cancel);
 
+        public Task<bool> IsSkippedAsync(byte[] key, long revision, CancellationToken cancel) => store.IsSkippedAsync(key, revision, cancel);
+
         public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => store.IsOutOfSpaceAsync(cancel);
 
         public TaskCompletionSource<T> Promise<T>() => store.Promise<T>();

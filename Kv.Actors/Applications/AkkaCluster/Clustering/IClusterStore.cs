@@ -11,6 +11,10 @@ internal interface IClusterStore
     /// <exception cref="IOException">The store does not answer.</exception>
     Task<ClusterView> ReadAsync();
 
+    /// <summary>Whether the store has skipped a revision, because it has gone back in time.</summary>
+    /// <exception cref="IOException">The store does not answer.</exception>
+    Task<bool> IsSkippedAsync(long revision);
+
     /// <summary>Creates a lease and keeps it alive until it is disposed of.</summary>
     /// <exception cref="IOException">The store does not answer.</exception>
     Task<IClusterLease> GrantAsync(TimeSpan ttl);

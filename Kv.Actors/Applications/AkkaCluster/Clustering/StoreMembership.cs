@@ -13,8 +13,11 @@ namespace Kv.Actors.Clustering;
 /// <param name="wake">Asks for a call of <see cref="Tick"/>, from any thread.</param>
 internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSetup setup, IClusterStore store, ILoggingAdapter log, Action wake)
 {
-    /// <summary>No store writes this many revisions in a second. A restore raises the revision by more.</summary>
+    /// <summary>No store writes this many revisions in a second. A first restore raises the revision by more.</summary>
     private const long MaxRevisionsPerSecond = 1_000_000;
+
+    /// <summary>A restore soon after another one raises the revision by less, but by more than this.</summary>
+    private const long SmallestJump = 10_000;
 
     /// <summary>A gap between two ticks of at least this length means that the process was paused.</summary>
     private static readonly TimeSpan _pauseThreshold = TimeSpan.FromSeconds(1);
@@ -256,19 +259,29 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
 
     private void Read(IReadOnlyList<AkkaMember> members)
     {
-        var (sent, wallTime, seen, view) = (Now, setup.Clock.GetUtcNow(), _policy.Revision, store.ReadAsync());
-        Send(view, () =>
+        var (sent, wallTime, seen, reading) = (Now, setup.Clock.GetUtcNow(), _policy.Revision, ReadAsync(_lastRead?.Revision));
+        Send(reading, () =>
         {
-            if (view.Result.Revision < seen || IsRaised(view.Result.Revision))
+            var (view, hasSkipped) = reading.Result;
+            if (view.Revision < seen || hasSkipped || IsRaised(view.Revision))
             {
                 _policy.Restored();
             }
 
-            (_read, _lastRead, _doubtsLocalView) = ((view.Result, members), (view.Result.Revision, sent, wallTime), false);
+            (_read, _lastRead, _doubtsLocalView) = ((view, members), (view.Revision, sent, wallTime), false);
         });
     }
 
-    /// <summary>Whether the revision has risen faster since the last read than writes can raise it.</summary>
+    /// <summary>Reads the nodes, and whether the store has skipped most of the revisions since an earlier read.</summary>
+    private async Task<(ClusterView View, bool HasSkipped)> ReadAsync(long? earlier)
+    {
+        var view = await store.ReadAsync().ConfigureAwait(false);
+        var rise = view.Revision - (earlier ?? view.Revision);
+        var hasSkipped = rise > SmallestJump && await store.IsSkippedAsync(view.Revision - (rise / 2)).ConfigureAwait(false);
+        return (view, hasSkipped);
+    }
+
+    /// <summary>Whether the revision has risen faster since the last read than writes can raise it. That also shows a restore that compacts.</summary>
     private bool IsRaised(long revision) => _lastRead is { } last && revision - last.Revision
         > MaxRevisionsPerSecond * (1 + Math.Max(Now.Since(last.At).TotalSeconds, (setup.Clock.GetUtcNow() - last.WallTime).TotalSeconds));
 

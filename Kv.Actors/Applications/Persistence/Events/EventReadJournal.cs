@@ -67,12 +67,12 @@ internal sealed class EventReadJournal
     private EventReader Reader(bool isLive) => new(isLive ? _live : _current, _keys);
 
     private Source<EventEnvelope, NotUsed> ById(string id, long from, long to, bool isLive) =>
-        Events(isLive, store => new EventReader(store, _keys).ByIdAsync(id, from, to, isLive, 0, CancellationToken.None));
+        Events(isLive, start: null, store => new EventReader(store, _keys).ByIdAsync(id, from, to, isLive, 0, CancellationToken.None));
 
     private Source<EventEnvelope, NotUsed> ByTag(string tag, Offset offset, bool isLive)
     {
         var after = After(offset);
-        return Events(isLive, store => offset is FromEnd last
+        return Events(isLive, new QueryStart(_keys.TagOf(tag), after), store => offset is FromEnd last
             ? new EventReader(store, _keys).LastByTagAsync(tag, last.Count, isLive, CancellationToken.None)
             : new EventReader(store, _keys).ByTagAsync(tag, after, isLive, CancellationToken.None));
     }
@@ -80,13 +80,16 @@ internal sealed class EventReadJournal
     private Source<EventEnvelope, NotUsed> All(Offset offset, bool isLive)
     {
         var after = After(offset);
-        return Events(isLive, store => offset is FromEnd last
+        return Events(isLive, new QueryStart(_keys.OrderHead, after), store => offset is FromEnd last
             ? new AllEventsReader(store, _keys, new OrderSizes()).ReadLastAsync(last.Count, isLive, CancellationToken.None)
             : new AllEventsReader(store, _keys, new OrderSizes()).ReadAsync(after, isLive, CancellationToken.None));
     }
 
-    private Source<EventEnvelope, NotUsed> Events(bool isLive, Func<RetryingEventStore, IAsyncEnumerable<StoredEvent>> query) =>
-        Read(() => isLive ? RestoreCheck.FollowAsync(_store, _keys, query, CancellationToken.None) : query(_current), Adapt);
+    private Source<EventEnvelope, NotUsed> Events(bool isLive, QueryStart? start, Func<RetryingEventStore, IAsyncEnumerable<StoredEvent>> query) => Read(
+        () => isLive
+            ? RestoreCheck.FollowAsync(_store, _keys, start, query, CancellationToken.None)
+            : RestoreCheck.ReadAsync(_current, start, query(_current), CancellationToken.None),
+        Adapt);
 
     private static long After(Offset offset) => offset switch
     {

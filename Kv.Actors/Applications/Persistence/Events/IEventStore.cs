@@ -36,6 +36,11 @@ internal interface IEventStore
     /// <summary>Streams the puts under a prefix, starting at a revision, until it is cancelled. A reader stops at the first reset.</summary>
     IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, CancellationToken cancel);
 
+    /// <summary>Whether the store has skipped a revision, because it has lost that revision's writes.</summary>
+    /// <param name="key">A key that the user may read.</param>
+    /// <exception cref="EventStoreException">There was no answer.</exception>
+    Task<bool> IsSkippedAsync(byte[] key, long revision, CancellationToken cancel);
+
     /// <summary>Whether the NOSPACE alarm is raised, under which the cluster refuses events and snapshots.</summary>
     /// <exception cref="EventStoreException">There was no answer, or the cluster refuses them without an alarm.</exception>
     Task<bool> IsOutOfSpaceAsync(CancellationToken cancel);

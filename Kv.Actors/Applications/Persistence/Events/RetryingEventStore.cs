@@ -92,6 +92,10 @@ internal sealed class RetryingEventStore(IEventStore store, TimeSpan patience) :
     }
 
     /// <inheritdoc/>
+    public Task<bool> IsSkippedAsync(byte[] key, long revision, CancellationToken cancel) =>
+        RepeatAsync(() => store.IsSkippedAsync(key, revision, cancel), cancel);
+
+    /// <inheritdoc/>
     public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => RepeatAsync(() => store.IsOutOfSpaceAsync(cancel), cancel);
 
     /// <inheritdoc/>

@@ -49,6 +49,8 @@ internal sealed class SimulatedConnection(SimulatedCluster cluster, SimulatedNod
         ? Task.FromResult(cluster.Store.Current)
         : Call(() => cluster.Store.Current, static view => view);
 
+    public Task<bool> IsSkippedAsync(long revision) => Call(() => cluster.Store.Skipped.Contains(revision), static isSkipped => isSkipped);
+
     public Task<long> WriteAsync(ClusterWrite write) => Reaches && cluster.Store.IsFull && (write.NeedsSpace || write.Puts.Count > 0)
         ? Task.FromException<long>(new StoreRefusedException("no space"))
         : Call(() => cluster.Store.Write(write, node), static revision => revision);

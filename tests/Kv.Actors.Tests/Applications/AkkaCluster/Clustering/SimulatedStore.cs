@@ -1,5 +1,6 @@
 using System.Text;
 using Kv.Actors.Clustering;
+using Kv.Actors.Model;
 
 namespace Kv.Actors.Tests.Clustering;
 
@@ -17,6 +18,8 @@ internal sealed class SimulatedStore(SimulatedCluster cluster)
 
     /// <summary>Whether the NOSPACE alarm is active, which refuses grants and puts.</summary>
     public bool IsFull { get; set; }
+
+    public SkippedRevisions Skipped { get; private set; } = SkippedRevisions.None;
 
     public ClusterView Current => _history[^1];
 
@@ -39,6 +42,7 @@ internal sealed class SimulatedStore(SimulatedCluster cluster)
         return () =>
         {
             (_keys, _leases, _revision) = (keys, leases, revision + bump);
+            Skipped = Skipped.With(new RevisionJump(revision, _revision), 0);
             _history.Clear();
             Publish();
             cluster.Note("the store is restored");

@@ -216,6 +216,17 @@ public sealed class SingletonSimulationTests
     });
 
     [Fact]
+    public Task Every_node_leaves_after_a_restore_that_skips_few_revisions() => ForSeedsAsync(TestSeeds.Of(3, 100), seed =>
+    {
+        var cluster = Started(seed, 3);
+        var restore = cluster.Store.Back(bump: 500_000);
+        cluster.Checks.AreEvictionsFinal = false;
+        restore();
+        Assert.True(cluster.RunUntil(() => cluster.Departures >= 3, 60_000), cluster.Trace);
+        Recovers(cluster, 60_000);
+    });
+
+    [Fact]
     public Task Garbage_affects_only_the_node_whose_key_it_overwrites() => ForSeedsAsync(TestSeeds.Of(3, 300), seed =>
     {
         var cluster = Started(seed, 3);

@@ -52,6 +52,34 @@ public sealed class EventQueryFaultTests
         Assert.Equal(3, Next(live));
     }
 
+    [Fact]
+    public void A_live_query_that_has_delivered_nothing_fails_if_a_restore_removes_the_event_before_its_start()
+    {
+        var restore = _store.Backup();
+        Write(1);
+        var start = new QueryStart(_keys.TagOf("t"), EventPosition.StartOf(_store.Revision));
+        var live = RestoreCheck.FollowAsync(_store, _keys, start, Query, CancellationToken.None).GetAsyncEnumerator(CancellationToken.None);
+        var next = _store.Run(() => Task.FromResult(BeginToWait()));
+        restore(true);
+        Write(1);
+
+        Assert.StartsWith("The query starts after", Assert.Throws<InvalidDataException>(() => _store.Run(() => next)).Message, StringComparison.Ordinal);
+
+        Task<bool> BeginToWait()
+        {
+            var waiting = live.MoveNextAsync().AsTask();
+            for (var step = 0; step < 100; step++)
+            {
+                _store.Step();
+            }
+
+            return waiting;
+        }
+
+        IAsyncEnumerable<StoredEvent> Query(RetryingEventStore store) =>
+            new EventReader(store, _keys).ByTagAsync("t", start.After, isLive: true, CancellationToken.None);
+    }
+
     [Theory]
     [InlineData("junk")]
     [InlineData("!")]
@@ -96,7 +124,7 @@ public sealed class EventQueryFaultTests
     }
 
     private IAsyncEnumerator<StoredEvent> Live(string kind) => RestoreCheck.FollowAsync(
-        _store, _keys, store => kind switch
+        _store, _keys, start: null, store => kind switch
         {
             "id" => new EventReader(store, _keys).ByIdAsync("b", 1, long.MaxValue, isLive: true, 0, CancellationToken.None),
             "tag" => new EventReader(store, _keys).ByTagAsync("t", 0, isLive: true, CancellationToken.None),

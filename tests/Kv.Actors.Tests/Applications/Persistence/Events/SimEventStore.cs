@@ -17,6 +17,7 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
     private readonly List<Action> _own = [];
     private readonly List<(long Revision, List<EventStoreEntry> Puts)> _history = [];
     private readonly FakeTimeProvider _clock = new();
+    private SkippedRevisions _skipped = SkippedRevisions.None;
     private long _compacted;
 
     /// <summary>The newest revision.</summary>
@@ -72,8 +73,11 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
             }
 
             _compacted = isBumped ? Revision : _compacted;
+            _skipped = isBumped ? _skipped.With(new RevisionJump(revision, Revision), 0) : _skipped;
         };
     }
+
+    public Task<bool> IsSkippedAsync(byte[] key, long revision, CancellationToken cancel) => Task.FromResult(_skipped.Contains(revision));
 
     public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => Task.FromResult(false);
 
