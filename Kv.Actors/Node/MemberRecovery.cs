@@ -385,14 +385,14 @@ public sealed class MemberRecovery
 
     private IReadOnlyList<StoredBackup> LaterBackups()
     {
-        if (_current is not { } state || (_settings.Backup.Directory.Length == 0 && _timelines.Count == 0))
+        if (_current is not { } state || _settings is { Backup.Directory: "", ContinuousBackup.To: "" })
         {
             return [];
         }
 
         var present = new StoredBackup("", state.Kv.CurrentRevision, state.Lineage, state.Members);
         var owner = BackupOwner.Of(_settings, state.Lineage.Cluster);
-        var files = BackupSearch.NewerThan(_disk, _settings.Backup.Directory, present, owner, BackupKeys.Read(_disk, _settings.ContinuousBackup.KeyFile));
+        var files = BackupLocations.FilesNewerThan(_disk, _settings, present, owner, BackupKeys.Read(_disk, _settings.ContinuousBackup.KeyFile));
         return BackupSearch.WithLater(files, _timelines, present, owner);
     }
 

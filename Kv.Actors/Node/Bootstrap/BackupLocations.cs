@@ -1,6 +1,7 @@
 using Kv.Actors.Backups;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Settings;
+using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
@@ -15,11 +16,11 @@ internal sealed record EarlierBackup(string Location, long Revision, long Time)
 
 /// <summary>The content of the locations that a member writes its backups to.</summary>
 /// <param name="Newest">The newest backup of the cluster that the member would bootstrap; null if there is none.</param>
-/// <param name="Timelines">The ends of the timelines of all clusters in <c>--backup-to</c>.</param>
+/// <param name="Timelines">The ends of the timelines of all clusters.</param>
 internal sealed record FoundBackups(EarlierBackup? Newest, IReadOnlyList<StoredBackup> Timelines);
 
 /// <summary>Reads <c>--backup-dir</c> and <c>--backup-to</c> before a cluster is created. Only they tell a first start from the loss of all data.</summary>
-/// <remarks>A backup that is damaged or needs another key counts too, so neither can lead to an empty start.</remarks>
+/// <remarks>A backup counts also if it is damaged, needs another key, or is of the kind that the other flag writes. So none leads to an empty start.</remarks>
 internal static class BackupLocations
 {
     /// <summary>Reads both locations.</summary>
@@ -33,26 +34,48 @@ internal static class BackupLocations
             throw new DirectoryNotFoundException($"{directory} does not exist: mount or create it");
         }
 
-        var file = BackupGuard.Find(host.Disk, settings.Backup, RestorePlan.OwnerOf(settings));
-        var continuous = await ReadContinuousAsync(host, settings).ConfigureAwait(false);
-        if (file is not { } scheduled || (continuous.Newest is { WhyUnsure: null } own && own.Revision >= scheduled.Revision))
+        var found = await ReadContinuousAsync(host, settings).ConfigureAwait(false);
+        foreach (var location in Of(settings))
         {
-            return continuous;
+            var file = BackupGuard.Find(host.Disk, settings.Backup with { Directory = location }, RestorePlan.OwnerOf(settings));
+            if (file is { } scheduled && (found.Newest is not { WhyUnsure: null } own || own.Revision < scheduled.Revision))
+            {
+                found = found with { Newest = new EarlierBackup(location, scheduled.Revision, scheduled.TakenMilliseconds) };
+            }
         }
 
-        return continuous with { Newest = new EarlierBackup(directory, scheduled.Revision, scheduled.TakenMilliseconds) };
+        return found;
     }
 
-    /// <summary>Reads <c>--backup-to</c>, unless <c>--restore-from</c> names it: the restore then chooses among its timelines.</summary>
-    /// <exception cref="IOException">It is missing, or cannot be read.</exception>
+    /// <summary>Like <see cref="BackupSearch.NewerThan"/>, for both locations and a directory that <c>--restore-from</c> names.</summary>
+    public static IEnumerable<StoredBackup> FilesNewerThan(IDisk disk, KvSettings settings, StoredBackup backup, BackupOwner owner, BackupKeys keys)
+    {
+        // A directory with both kinds of backup stands for its continuous one.
+        string[] source = settings.RestoreFrom.Length > 0 && ContinuousRestore.IsAt(disk, settings.RestoreFrom) ? [settings.RestoreFrom] : [];
+        return Of(settings).Concat(source).DistinctBy(Normalize).SelectMany(location => BackupSearch.NewerThan(disk, location, backup, owner, keys));
+    }
+
+    /// <summary>Reads the timelines, except in the location that <c>--restore-from</c> names: the restore chooses among those.</summary>
+    /// <exception cref="IOException"><c>--backup-to</c> is missing, or a location cannot be read.</exception>
     public static async Task<FoundBackups> ReadContinuousAsync(HostServices host, KvSettings settings)
     {
-        var location = settings.ContinuousBackup.To;
-        if (location.Length == 0 || AreSame(location, TimelineChoice.Split(settings.RestoreFrom).Store))
+        var locations = Of(settings).Where(location => location == settings.ContinuousBackup.To || ContinuousRestore.IsAt(host.Disk, location));
+        var withParents = locations.SelectMany(static location => (string[])[location, TimelineChoice.Split(location).Store]).DistinctBy(Normalize);
+        List<FoundBackups> found = [];
+        foreach (var location in withParents.Where(location => !AreSame(location, TimelineChoice.Split(settings.RestoreFrom).Store)))
         {
-            return new FoundBackups(null, []);
+            found.Add(await ReadTimelinesAsync(host, settings, location).ConfigureAwait(false));
         }
 
+        var newest = found.Select(static one => one.Newest).MaxBy(static backup => (backup is { WhyUnsure: null }, backup?.Revision));
+        return new FoundBackups(newest, [.. found.SelectMany(static one => one.Timelines)]);
+    }
+
+    private static IEnumerable<string> Of(KvSettings settings) =>
+        ((string[])[settings.Backup.Directory, settings.ContinuousBackup.To]).Where(static location => location.Length > 0).Distinct();
+
+    private static async Task<FoundBackups> ReadTimelinesAsync(HostServices host, KvSettings settings, string location)
+    {
         var keys = BackupKeys.Read(host.Disk, settings.ContinuousBackup.KeyFile);
         using var store = host.OpenStore(location);
         var choice = await TimelineChoice.ReadAsync(store, static _ => true, keys, host.Executor, host.Stopping).ConfigureAwait(false);

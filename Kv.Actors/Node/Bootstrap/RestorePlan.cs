@@ -192,7 +192,7 @@ internal sealed record RestorePlan
             Keys = keys,
             Damaged = damaged,
             Current = current is null ? null : (current.Lineage, current.Kv.CurrentRevision),
-            Newer = BackupSearch.NewerThan(disk, settings.Backup.Directory, backup, OwnerOf(settings), keys),
+            Newer = [.. BackupLocations.FilesNewerThan(disk, settings, backup, OwnerOf(settings), keys)],
             Members = members,
             Token = token,
             Initial = whyNot is null ? new MemberIdentity(self!.Id, cluster, members, []) : null,
