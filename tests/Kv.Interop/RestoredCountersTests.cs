@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Kv.Interop.SmallMachines;
 using Kv.Interop.Tenants;
@@ -49,6 +50,42 @@ public sealed class RestoredCountersTests
             Assert.All(counters, counter => Assert.True(counter.Value >= seen[counter.Key], $"before the {step}, it was {seen[counter.Key]}"));
             await WriteAsync(server);
             seen = await ReadCountersAsync(server);
+        }
+    }
+
+    [InteropFact("etcdctl")]
+    public async Task A_holder_in_the_backup_does_not_take_its_lock_again_with_the_old_token()
+    {
+        await using var server = await KvServer.StartAsync(
+            "--enable-consul", $"--listen-consul-urls=http://127.0.0.1:{_consulPort}", $"--listen-consul-dns=127.0.0.1:{FreePorts.Next()}");
+        using var http = new HttpClient();
+        var consul = $"http://127.0.0.1:{_consulPort}/v1";
+        var session = JsonNode.Parse(await SendAsync(HttpMethod.Put, $"{consul}/session/create", """{"TTL":"600s"}"""))!["ID"];
+        await SendAsync(HttpMethod.Post, $"{server.Url}/v3/lease/grant", """{"TTL":600,"ID":77}""");
+        Assert.Equal(1, await AcquireAsync());
+        Assert.Contains("\"key\"", await LockAsync(), StringComparison.Ordinal);
+        await server.SaveAndRestartAsync();
+
+        await server.RestoreAsync();
+
+        var token = await AcquireAsync();
+        Assert.InRange(token, 1_000_000, long.MaxValue);
+        Assert.Equal(token, await AcquireAsync());
+        Assert.Contains("lease not found", await LockAsync(), StringComparison.Ordinal);
+
+        Task<string> LockAsync() => SendAsync(HttpMethod.Post, $"{server.Url}/v3/lock/lock", """{"name":"bQ==","lease":77}""");
+
+        async Task<long> AcquireAsync()
+        {
+            Assert.Equal("true", (await SendAsync(HttpMethod.Put, $"{consul}/kv/lock?acquire={session}", "")).Trim());
+            return (long)JsonNode.Parse(await SendAsync(HttpMethod.Get, $"{consul}/kv/lock", ""))![0]!["LockIndex"]!;
+        }
+
+        async Task<string> SendAsync(HttpMethod method, string url, string body)
+        {
+            using var request = new HttpRequestMessage(method, url) { Content = body.Length > 0 ? new StringContent(body) : null };
+            using var response = await http.SendAsync(request);
+            return await response.Content.ReadAsStringAsync();
         }
     }
 

@@ -147,7 +147,8 @@ internal sealed class ConsulTxn(StoreView view)
 
         // Clients use the index as a fencing token, so it must exceed those that were lost when the cluster went back in time.
         var earlier = draft.Now?.Meta.LockIndex ?? 0;
-        var index = draft.Now?.Session == session ? earlier : Math.Max(earlier, (ulong)view.Root.ContinuedAt) + 1;
+        var continuedAt = (ulong)view.Root.ContinuedAt;
+        var index = draft.Now?.Session == session && earlier > continuedAt ? earlier : Math.Max(earlier, continuedAt) + 1;
         draft.Lease = holder.Lease;
         return Write(draft, value, new KvMeta(flags, index, session, holder.LockDelay, holder.Behavior == Session.Deletes), session);
     }

@@ -34,6 +34,12 @@ public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, R
         var contender = new Contender(name, lease != 0 ? lease : await GrantAsync(call).ConfigureAwait(false));
         var entered = await TxnAsync(contender.Enter(value ?? ByteString.Empty), call).ConfigureAwait(false);
         var isOwner = contender.Entered(entered, out var found);
+        if (!contender.IsNew && node.PublishedState.Current is var root && root.LeaseKeys.IsInherited(new LeaseId(contender.Lease))
+            && contender.Revision <= root.ContinuedAt)
+        {
+            throw Error(ErrorMap.Text(KvError.LeaseNotFound));         // the key's revision is the token, and lost holders may have had higher ones
+        }
+
         using var over = CancellationTokenSource.CreateLinkedTokenSource(call.CancellationToken, stopping);
         try
         {
