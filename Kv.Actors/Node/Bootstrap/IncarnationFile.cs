@@ -20,6 +20,7 @@ internal sealed class IncarnationFile : IDisposable
     private readonly IOpenWatch? _watch;
     private readonly Lock _lock = new();
     private Task _lastSave = Task.CompletedTask;
+    private int _saves;
 
     private IncarnationFile(IDisk disk, string path, BackgroundExecutor executor)
     {
@@ -97,7 +98,13 @@ internal sealed class IncarnationFile : IDisposable
         }
     }
 
-    private Task Write(IncarnationRecord record) => _executor.Run("run record", () => SmallFile.Write(_disk, _path, record.ToJson));
+    /// <remarks>Spaces change the file's size. When rsync puts a copy back, it keeps a file of the same size that was written in the same second.</remarks>
+    private Task Write(IncarnationRecord record)
+    {
+        const int Sizes = 16;
+        var spaces = Enumerable.Repeat((byte)' ', Interlocked.Increment(ref _saves) % Sizes);
+        return _executor.Run("run record", () => SmallFile.Write(_disk, _path, file => [.. record.ToJson(file), .. spaces]));
+    }
 
     private static FileIdentity IdentityOf(IDisk disk, string path) => disk.FileExists(path) ? disk.IdentityOf(path) : default;
 

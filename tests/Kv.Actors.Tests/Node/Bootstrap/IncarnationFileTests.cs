@@ -133,6 +133,25 @@ public sealed class IncarnationFileTests
     }
 
     [Fact]
+    public async Task A_rewritten_record_has_another_size_so_that_rsync_replaces_it()
+    {
+        var disk = new SimDisk(1);
+        var sizes = new List<int>();
+        using (var directory = DataDirectory.Open(disk, "/data"))
+        {
+            using var file = IncarnationFile.Begin(disk, directory, isFirst: true, _clock, BackgroundExecutor.Threads, out var record);
+            for (var save = 0; save < 3; save++)
+            {
+                sizes.Add(SmallFile.Read(disk, "/data/member/kvactors-run").Length);
+                await file.SaveAsync(record);
+            }
+        }
+
+        Assert.Distinct(sizes);
+        Assert.DoesNotContain("copied", Begin(disk).Doubt ?? "", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_copy_of_the_logs_directory_alone_is_noticed()
     {
         var disk = new SimDisk(1);
