@@ -88,7 +88,7 @@ public sealed class LostStateException(string what, string dataDir, string? walD
         + $"{RecoveryAdvice.Save(dataDir, walDir)}. Then, if the other members of the cluster are serving, replace this member: "
         + $"{RecoveryAdvice.Replace(dataDir, walDir)}. If it is the only member, restore the saved file: "
         + $"{RecoveryAdvice.RestoreSaved(dataDir, walDir)}. "
-        + "If it has a checkpoint, you can instead start it once with --force-new-cluster, which loses all later writes", inner)
+        + "If it has a checkpoint, you can instead start it once with --force-new-cluster, which loses all writes after that checkpoint", inner)
 {
     /// <summary>The missing part, without advice on what to do about it.</summary>
     public string What { get; } = what;

@@ -31,6 +31,7 @@ internal static class StartMessages
     /// <summary>The member has served before, and has no data now.</summary>
     public static string HasServed(NodeId member, KvSettings settings) =>
         $"{InitialCluster.AlreadyBootstrapped(member)}, and {settings.DataDir} does not hold its data: mount the volume of {settings.Name}. "
+        + "If a majority has lost its data, run kvactors recover on a member that still has it. "
         + $"If the data is lost: etcdctl member remove {member}; {Join(settings)}";
 
     /// <summary>The member would bootstrap an empty cluster beside a backup.</summary>
