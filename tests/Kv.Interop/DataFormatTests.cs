@@ -98,6 +98,7 @@ public sealed class DataFormatTests
     {
         await using var member = KvServer.PrepareUnder(["env", "ETCD_ROOT_PASSWORD=changed"], "one");
         (await Command.RunAsync("tar", ["-xzf", Path.Combine(_formats, "format-2-version-6.tar.gz"), "-C", member.Scratch])).Succeeded();
+        new DataFiles(member.DataDir).PassForOriginal();       // a copy would end all tokens
         member.UseFlags($"--auth-token=jwt,sign-method=HS256,priv-key={Path.Combine(member.Scratch, "secret")}");
 
         await member.LaunchAsync();

@@ -1,3 +1,4 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 
 namespace Kv.Client.Tests.Akka;
@@ -84,6 +85,7 @@ internal sealed record WayBack(int Members, Func<ProcessCluster, Task> KeepAsync
         await kv.Cluster.RemoveMemberAsync(members.Single(member => member.Name == replica.Name).Id);
         await replica.EndAsync();
         Directory.Delete(replica.DataDir, recursive: true);
+        await Eventually.HoldsAsync(async () => (await kv.Maintenance.GetStatusAsync()).IsLeader);
         await kv.Cluster.AddLearnerAsync(replica.PeerUrl);
         replica.UseFlags("--initial-cluster-state=existing", "--replica");
         await replica.LaunchAsync();

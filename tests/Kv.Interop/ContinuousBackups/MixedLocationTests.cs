@@ -32,7 +32,7 @@ public sealed class MixedLocationTests
         {
             member.UseFlags();
             await member.LaunchAsync();
-            (await Command.RunAsync("etcdctl", ["--endpoints", member.Endpoint, "put", "key", flag])).Succeeded();
+            (await Command.RunAsync("etcdctl", ["--endpoints", member.Endpoint, "put", "key", done])).Succeeded();
             await member.TerminateAsync();
             member.UseFlags(flag);
             await member.LaunchAsync();
