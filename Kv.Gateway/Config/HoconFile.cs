@@ -33,7 +33,6 @@ public static class HoconFile
     /// <exception cref="FormatException">The text is not valid HOCON, has an unknown key, or has a value of the wrong type.</exception>
     public static Func<EtcdFlag, string?> Read(string text)
     {
-        HoconStatements.Check(text);
         var config = HoconText.Parse(text);
         if (Keys(config).Select(Misspelt).FirstOrDefault(static problem => problem is not null) is { } misspelt)
         {

@@ -20,6 +20,10 @@ internal static partial class SettingsPage
         environment variable take precedence over the file. There are complete examples for [a single member](../../hocon/single.conf),
         [three members on one machine](../../hocon/cluster.conf) and [production](../../hocon/production.conf).
 
+        `${NAME}` stands for another key of the file, or else for an environment variable. `${?NAME}` may be missing, and then leaves the earlier value.
+        Put a value with `:`, `=`, `*` or a bracket in quotes. `include` and `+=` are not supported. With its substitutions, a file may have about
+        50,000 settings, nested up to 100 deep.
+
         An unknown key under `kv` fails the start. The member starts with a warning if the file has keys but none is a setting, or if
         `settings contradict each other`, such as `--backup-interval` without `--backup-dir`.
         """;

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Config;
 
-public sealed class HoconStatementsTests
+public sealed class HoconSyntaxTests
 {
     [Theory]
     [InlineData("; a comment\nkv.name = a", "line 1: a comment begins with # or //")]
