@@ -14,18 +14,76 @@ internal sealed class KeyRanges
     /// <summary>The union without any key.</summary>
     public static readonly KeyRanges None = new([]);
 
-    private readonly Interval[] _merged;
+    /// <summary><see cref="Sharing"/> copies a list of at most this many ranges, so that a test does not search many short lists.</summary>
+    private const int MaxCopiedRanges = 4;
 
-    private KeyRanges(Interval[] merged) => _merged = merged;
+    /// <summary>Sorted lists of ranges. Those in one list do not touch.</summary>
+    private readonly Interval[][] _lists;
+
+    private KeyRanges(Interval[][] lists) => _lists = lists;
 
     /// <summary>Creates the union. Ranges that select nothing, such as inverted ones, add nothing.</summary>
     /// <param name="ranges">Key and range_end of each.</param>
     public static KeyRanges Union(IEnumerable<KeyRange> ranges)
     {
         ArgumentNullException.ThrowIfNull(ranges);
-        var sorted = ranges.Where(static range => !range.IsEmpty)
-            .Select(static range => new Interval(range.Key, EndOf(range)))
-            .ToArray();
+        var merged = Merge(ranges.Where(static range => !range.IsEmpty).Select(static range => new Interval(range.Key, EndOf(range))));
+        return merged.Length == 0 ? None : new KeyRanges([merged]);
+    }
+
+    /// <summary>Creates the union of other unions, and shares their memory. Its own memory grows with their number, and not with their size.</summary>
+    public static KeyRanges Sharing(IEnumerable<KeyRanges> unions)
+    {
+        var lists = unions.SelectMany(static union => union._lists).ToLookup(static list => list.Length <= MaxCopiedRanges);
+        var copied = Merge(lists[true].SelectMany(static list => list));
+        return new KeyRanges(copied.Length == 0 ? [.. lists[false]] : [copied, .. lists[false]]);
+    }
+
+    /// <summary>Whether every key that a request selects lies in the union; for a range that selects none, whether its first key does.</summary>
+    /// <param name="key">The request's key.</param>
+    /// <param name="rangeEnd">End of the range; empty for the key alone, one zero byte for all keys from it on.</param>
+    public bool Contain(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
+    {
+        while (TryFindEnd(key, out var end))
+        {
+            if (end is null || (rangeEnd is not [0] && KeyComparer.Compare(rangeEnd, end) <= 0))
+            {
+                return true;
+            }
+
+            key = end;                                         // a range of another list may continue here
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether all of the given keys are in the union. It iterates over ranges, not keys: O(log n) for each range that has any of them.</summary>
+    /// <param name="keys">In ascending order.</param>
+    public bool ContainAll(IReadOnlyList<byte[]> keys)
+    {
+        for (var next = 0; next < keys.Count;)
+        {
+            if (!TryFindEnd(keys[next], out var end))
+            {
+                return false;
+            }
+
+            next = end is null ? keys.Count : FirstFrom(keys, next + 1, end);
+        }
+
+        return true;
+    }
+
+    /// <summary>Enumerates the parts of a range that lie in the union, in ascending order.</summary>
+    /// <remarks><code>
+    ///  union [a,e) [m,..)      parts of [c,p)   [c,e) [m,p)
+    /// </code></remarks>
+    public IEnumerable<KeyRange> PartsOf(KeyRange range) =>
+        _lists is [var only] ? PartsOf(only, range) : Union(_lists.SelectMany(list => PartsOf(list, range)))._lists.SelectMany(list => PartsOf(list, range));
+
+    private static Interval[] Merge(IEnumerable<Interval> intervals)
+    {
+        var sorted = intervals.ToArray();
         Array.Sort(sorted, static (a, b) => KeyComparer.Compare(a.Start, b.Start));
         var merged = new List<Interval>(sorted.Length);
         foreach (var next in sorted)
@@ -40,57 +98,10 @@ internal sealed class KeyRanges
             }
         }
 
-        return merged.Count == 0 ? None : new KeyRanges([.. merged]);
+        return [.. merged];
     }
 
-    /// <summary>Whether every key that a request selects lies in the union; for a range that selects none, whether its first key does.</summary>
-    /// <param name="key">The request's key.</param>
-    /// <param name="rangeEnd">End of the range; empty for the key alone, one zero byte for all keys from it on.</param>
-    public bool Contain(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
-    {
-        var at = LastFrom(key);
-        if (at < 0)
-        {
-            return false;
-        }
-
-        var end = _merged[at].End;
-        if (end is null)
-        {
-            return true;
-        }
-
-        return KeyComparer.Compare(key, end) < 0 && rangeEnd is not [0] && KeyComparer.Compare(rangeEnd, end) <= 0;
-    }
-
-    /// <summary>Whether all of the given keys are in the union. It iterates over ranges, not keys: O(log n) for each range that has any of them.</summary>
-    /// <param name="keys">In ascending order.</param>
-    public bool ContainAll(IReadOnlyList<byte[]> keys)
-    {
-        for (var next = 0; next < keys.Count;)
-        {
-            var key = keys[next];
-            if (!Contain(key, []))
-            {
-                return false;
-            }
-
-            if (_merged[LastFrom(key)].End is not { } end)
-            {
-                return true;
-            }
-
-            next = FirstFrom(keys, next + 1, end);
-        }
-
-        return true;
-    }
-
-    /// <summary>Enumerates the parts of a range that lie in the union, in ascending order.</summary>
-    /// <remarks><code>
-    ///  union [a,e) [m,..)      parts of [c,p)   [c,e) [m,p)
-    /// </code></remarks>
-    public IEnumerable<KeyRange> PartsOf(KeyRange range)
+    private static IEnumerable<KeyRange> PartsOf(Interval[] list, KeyRange range)
     {
         if (range.IsEmpty)
         {
@@ -98,9 +109,9 @@ internal sealed class KeyRanges
         }
 
         var end = EndOf(range);
-        for (var at = Math.Max(0, LastFrom(range.Key)); at < _merged.Length; at++)
+        for (var at = Math.Max(0, LastFrom(list, range.Key)); at < list.Length; at++)
         {
-            var (from, to) = (_merged[at].Start, _merged[at].End);
+            var (from, to) = (list[at].Start, list[at].End);
             if (end is not null && KeyComparer.Compare(from, end) >= 0)
             {
                 yield break;
@@ -147,13 +158,13 @@ internal sealed class KeyRanges
     }
 
     /// <summary>Finds the last range that begins at or before a key; -1 when all begin after it.</summary>
-    private int LastFrom(ReadOnlySpan<byte> key)
+    private static int LastFrom(Interval[] list, ReadOnlySpan<byte> key)
     {
-        var (low, high) = (0, _merged.Length);
+        var (low, high) = (0, list.Length);
         while (low < high)
         {
             var middle = (low + high) >>> 1;
-            if (KeyComparer.Compare(_merged[middle].Start, key) <= 0)
+            if (KeyComparer.Compare(list[middle].Start, key) <= 0)
             {
                 low = middle + 1;
             }
@@ -164,6 +175,34 @@ internal sealed class KeyRanges
         }
 
         return low - 1;
+    }
+
+    /// <summary>Finds the furthest end of the ranges that have a key.</summary>
+    /// <param name="end">Null if one of them has no end.</param>
+    private bool TryFindEnd(ReadOnlySpan<byte> key, out byte[]? end)
+    {
+        end = null;
+        foreach (var list in _lists)
+        {
+            var at = LastFrom(list, key);
+            if (at < 0)
+            {
+                continue;
+            }
+
+            if (list[at].End is not { } candidate)
+            {
+                end = null;
+                return true;
+            }
+
+            if (KeyComparer.Compare(end is null ? key : end, candidate) < 0)
+            {
+                end = candidate;
+            }
+        }
+
+        return end is not null;
     }
 
     /// <param name="Start">The first key.</param>

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Kv.Actors.Model;
@@ -21,8 +20,7 @@ public sealed class AuthState
         false, 1, ImmutableSortedDictionary.Create<string, AuthUser>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, Role>(StringComparer.Ordinal));
 
-    /// <summary>Merged permissions by user, computed at a user's first request in this state and dropped with it.</summary>
-    private readonly ConcurrentDictionary<string, KeyAccess> _accessOf = new(concurrencyLevel: 1, capacity: 7, StringComparer.Ordinal);
+    private readonly AccessCache _access = new();
 
     private AuthState(bool isEnabled, ulong revision, ImmutableSortedDictionary<string, AuthUser> users, ImmutableSortedDictionary<string, Role> roles) =>
         (IsEnabled, Revision, Users, Roles) = (isEnabled, revision, users, roles);
@@ -111,24 +109,14 @@ public sealed class AuthState
     public KvError FindAccess(string user, out KeyAccess access)
     {
         access = KeyAccess.All;
-        if (!IsEnabled || _accessOf.TryGetValue(user, out access!))
+        if (!IsEnabled)
         {
             return KvError.None;
         }
 
-        access = KeyAccess.All;
-        if (!Users.TryGetValue(user, out var found))
-        {
-            return KvError.PermissionDenied;
-        }
-
-        if (!found.IsAdmin)
-        {
-            access = Merge(found);
-        }
-
-        _accessOf[user] = access;
-        return KvError.None;
+        var found = _access.Find(user) ?? (Users.TryGetValue(user, out var stored) ? _access.Add(stored, Roles) : null);
+        access = found ?? access;
+        return found is null ? KvError.PermissionDenied : KvError.None;
     }
 
     /// <summary>Adds the login of a valid token to its caller.</summary>
@@ -183,15 +171,4 @@ public sealed class AuthState
 
     private long Measure() =>
         Users.Values.Sum(static user => MemoryOf(user.ToRecord())) + Roles.Values.Sum(static role => MemoryOf(role) + (role.KeyPermission.Count * 128L));
-
-    private KeyAccess Merge(AuthUser user)
-    {
-        var permissions = user.Roles.SelectMany(name => Roles.TryGetValue(name, out var role) ? role.KeyPermission : []).ToList();
-        return new KeyAccess(Of(Permission.Types.Type.Write), Of(Permission.Types.Type.Read));
-
-        // Exclude only the opposite type, because READWRITE counts as both.
-        KeyRanges Of(Permission.Types.Type other) =>
-            KeyRanges.Union(
-                permissions.Where(permission => permission.PermType != other && Enum.IsDefined(permission.PermType)).Select(PermissionRecords.RangeOf));
-    }
 }

@@ -32,6 +32,11 @@ public sealed class KeyAccess
     /// <summary>Enumerates the parts of a range whose keys may be read, in ascending order.</summary>
     public IEnumerable<KeyRange> ReadableIn(KeyRange range) => IsUnlimited ? [range] : _read.PartsOf(range);
 
+    /// <summary>Combines the access of roles, and shares their memory.</summary>
+    internal static KeyAccess OfAll(IReadOnlyList<KeyAccess> roles) => roles is [var only]
+        ? only
+        : new KeyAccess(KeyRanges.Sharing(roles.Select(static role => role._read)), KeyRanges.Sharing(roles.Select(static role => role._write)));
+
     /// <summary>Whether at least one key of a range may be written.</summary>
     internal bool CanWriteAny(KeyRange range) => IsUnlimited || _write.PartsOf(range).Any();
 

@@ -9,21 +9,24 @@ public sealed class KeyRangesTests
 {
     /// <summary>Builds unions of a few ranges over keys of up to three letters. Containment is checked key by key, including keys between those.</summary>
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(20261218)]
-    public void A_range_lies_in_a_union_when_each_of_its_keys_does(int seed)
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(20261218, false)]
+    [InlineData(3, true)]
+    public void A_range_lies_in_a_union_when_each_of_its_keys_does(int seed, bool isShared)
     {
         var random = new Random(seed);
         var ends = Keys().ToList();
+        var sorted = ends.Order(KeyComparer.Instance).ToList();
         var keys = ends.SelectMany(static key => (byte[][])[key, [.. key, 0], [.. key, (byte)'c', (byte)'z']]).Append("zz"u8.ToArray()).ToList();
         for (var round = 0; round < 1000; round++)
         {
-            var ranges = Enumerable.Range(0, random.Next(6)).Select(_ => AnyRange(random, ends)).ToList();
-            var union = KeyRanges.Union(ranges);
+            var ranges = Enumerable.Range(0, random.Next(isShared ? 40 : 6))
+                .Select(_ => isShared ? ShortRange(random, sorted) : AnyRange(random, ends)).ToList();
+            var union = isShared ? KeyRanges.Sharing(ranges.GroupBy(_ => random.Next(3)).Select(KeyRanges.Union)) : KeyRanges.Union(ranges);
             for (var ask = 0; ask < 10; ask++)
             {
-                var asked = AnyRange(random, ends);
+                var asked = isShared && ask % 2 == 0 ? ShortRange(random, sorted) : AnyRange(random, ends);
                 var expected = keys.Where(key => asked.Contains(key)).DefaultIfEmpty(asked.Key).All(key => ranges.Any(range => range.Contains(key)));
                 Assert.True(
                     expected == union.Contain(asked.Key, asked.End),
@@ -87,6 +90,13 @@ public sealed class KeyRangesTests
 
     private static KeyRange AnyRange(Random random, List<byte[]> keys) =>
         new(keys[random.Next(keys.Count)], random.Next(8) switch { 0 or 1 => null, 2 => [0], _ => keys[random.Next(keys.Count)] });
+
+    private static KeyRange ShortRange(Random random, List<byte[]> sorted)
+    {
+        var first = random.Next(sorted.Count);
+        var end = first + random.Next(1, 4);
+        return new KeyRange(sorted[first], end < sorted.Count ? sorted[end] : [0]);
+    }
 
     private static string Text(KeyRange range) =>
         $"[{Encoding.ASCII.GetString(range.Key)},{(range.IsFromKey ? ".." : Encoding.ASCII.GetString(range.End ?? []))})";
