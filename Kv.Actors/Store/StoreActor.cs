@@ -150,6 +150,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         _isRecovery = batch.IsRecovery;
         var listeners = _setup.Member.ModuleListeners.Current;
         _machine.IsObserved = !listeners.IsEmpty;
+        _machine.Store.Overflow = _setup.Member.Checkpoints.Segments.Values?.Spilled;
 
         var (entries, bytes) = ApplyEntries(batch.Entries, started);
         var changes = Publish(entries.LastIndex);
@@ -168,7 +169,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     }
 
     /// <summary>Applies entries to the state machine until the turn ends. Readers see no change yet.</summary>
-    /// <returns>The entries that were applied, and their size.</returns>
+    /// <returns>The entries that were applied, and the bytes that they have added to the store or the log, whichever is more.</returns>
     private (LogSlice Entries, long Bytes) ApplyEntries(LogSlice entries, long started)
     {
         var lap = started;
@@ -177,7 +178,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         var time = backup is null ? 0 : _setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var entry in entries)
         {
-            bytes += entry.Size;
+            var gainedBefore = _machine.Store.GainedBytes;
             _appliedTerm = entry.Term;
             var endsTurn = false;
             if (entry.IsConfChange)
@@ -200,9 +201,10 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
 
                 CheckCapacity(entry.Index);
                 var isOutOfTime = !_isRecovery && _spent + _setup.Shared.Clock.GetElapsedTime(started, lap) >= _setup.Limits.ApplyTurn;
-                endsTurn = isOutOfTime || _setup.Limits.PublishesEachWrite;
+                endsTurn = isOutOfTime || _machine.Store.IsBatchFull || _setup.Limits.PublishesEachWrite;
             }
 
+            bytes += Math.Max(entry.Size, _machine.Store.GainedBytes - gainedBefore);
             backup?.Add(entry, _machine.Store.CurrentRevision, time);
             if (endsTurn)
             {

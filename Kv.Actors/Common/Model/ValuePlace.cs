@@ -97,3 +97,12 @@ internal interface IValueKeeper
     /// <param name="length">Bytes of the value.</param>
     ValuePlace Keep(ReadOnlySpan<byte> message, int at, int length);
 }
+
+/// <summary>Keeps values outside memory.</summary>
+internal interface IValueOverflow
+{
+    /// <summary>Writes a value to a file.</summary>
+    /// <param name="checksum">Its CRC-32C.</param>
+    /// <returns>Null if the disk is full or failing; the value then stays in memory.</returns>
+    ValuePlace? TryAdd(ReadOnlySpan<byte> value, uint checksum);
+}

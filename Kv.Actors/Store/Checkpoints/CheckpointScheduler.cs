@@ -57,7 +57,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     public CheckpointPhase Phase { get; private set; }
 
     /// <summary>Records applied entries, which may make a checkpoint due.</summary>
-    /// <param name="bytes">Their size in the log.</param>
+    /// <param name="bytes">The bytes that they have added to the store or the log, whichever is more.</param>
     /// <param name="stateBytes">The bytes that a checkpoint writes even if little has changed.</param>
     public void Applied(long entries, long bytes, long stateBytes)
     {

@@ -28,6 +28,7 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
         _directory = directory;
         _persistenceId = persistenceId;
         var values = new ValuePlacement(disk, limits.MemoryBytes);
+        values.SpillTo(directory);
         _format1 = new BoltCheckpointStore(disk, directory, persistenceId, values, limits.Keys);
         Segments = new SegmentStore(new SegmentDirectory(disk, directory), persistenceId, limits, values);
         values.LogReader = file => new StoredValues(file, Segments);

@@ -23,7 +23,7 @@ namespace Kv.Actors.Snapshots;
 /// once no version refers to it.
 /// <para>
 /// With incremental checkpoints, a store that does not fit keeps only the values since the last checkpoint in memory. The log is then needed only
-/// if checkpoints fall behind.
+/// if checkpoints fall behind. Values that the log does not have go to <see cref="SpilledValues"/>.
 /// </para>
 /// </remarks>
 /// <param name="disk">The disk with the checkpoints.</param>
@@ -65,6 +65,9 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <summary>The log; null to keep values in memory until the next checkpoint.</summary>
     public LoggedValues? Log { get; set; }
 
+    /// <summary>The files for values that the log does not have; null to keep those in memory until the next checkpoint.</summary>
+    public SpilledValues? Spilled { get; private set; }
+
     /// <summary>Creates the reader of a file of the log. Without it, every failed read stops the node.</summary>
     public Func<IDiskFile, ValueFile>? LogReader { get; set; }
 
@@ -73,6 +76,9 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 
     /// <summary>Called on any thread when a read fails, or a value in memory has changed. The node must then stop.</summary>
     public Action<Exception>? ReadFailed { get; set; }
+
+    /// <summary>Chooses the directory of <see cref="Spilled"/>.</summary>
+    public void SpillTo(string directory) => Spilled = new SpilledValues(disk, directory, file => ValuesIn(OpenFiles.Track(file)));
 
     /// <summary>Whether a checkpoint would free memory that the member needs. Without writes, nothing else moves the values.</summary>
     /// <param name="saved">The segments of the last checkpoint; null if there is none.</param>
@@ -91,7 +97,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 
     /// <summary>Counts applied bytes, and starts moving older values to the log once enough have accumulated. Call it on the store's thread.</summary>
     /// <param name="root">The state with these changes.</param>
-    /// <param name="bytes">Their size.</param>
+    /// <param name="bytes">The bytes that they have added to the store or the log, whichever is more.</param>
     /// <param name="isReplay">Whether they were in the log when the node started.</param>
     /// <param name="executor">Moves the values. If it is far behind, the call moves them itself.</param>
     /// <param name="expectsCheckpoint">Whether checkpoints are incremental, and so usually take the values before memory is full.</param>
@@ -155,7 +161,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 
             FreeOlderFiles(root, path);
             OpenFiles.Saved(segments: FrozenSet<string>.Empty, isShort: false);
-            Collect(rest);
+            CollectAfterCheckpoint(rest);
         }
     }
 
@@ -172,7 +178,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
             }
 
             Interlocked.Exchange(ref _unsaved, 0);
-            Collect(rest);
+            CollectAfterCheckpoint(rest);
         }
     }
 
@@ -200,7 +206,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         {
             _loggedTo = Math.Max(_loggedTo, root.CurrentRevision - 1);
             Interlocked.Exchange(ref _unsaved, 0);
-            Collect(0);
+            CollectAfterCheckpoint(0);
         }
     }
 
@@ -268,11 +274,12 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     {
         var segments = new ValueSegments();
         Dictionary<(object Holder, long Offset), ValuePlace> copies = [];      // versions that share a value go on sharing it
-        foreach (var missing in MoveAll(changes, log).Where(static missing => missing.ValueLength < ValueSegments.LargeValueBytes))
+        foreach (var missing in MoveAll(changes, log))
         {
             if (!copies.TryGetValue(missing.Place, out var copy))
             {
-                copy = copies[missing.Place] = segments.Add(missing.ReadValue().Span);
+                var value = missing.ReadValue();
+                copy = copies[missing.Place] = Spilled?.TryAdd(value.Span, missing.Checksum) ?? segments.Add(value);
             }
 
             missing.MoveValue(copy);
@@ -296,6 +303,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
             changes = [.. missing];
         }
     }
+
+    private void CollectAfterCheckpoint(long freed) => Collect(freed + (Spilled?.EndFile() ?? 0));
 
     private void Collect(long freed)
     {

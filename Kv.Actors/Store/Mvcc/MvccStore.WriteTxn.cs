@@ -57,7 +57,7 @@ public sealed partial class MvccStore
         {
             ArgumentNullException.ThrowIfNull(key);
             RequireOpen();
-            return _store.Put(key, _store._values.Add(value), new Revision(_begin + 1, _changes++), lease);
+            return _store.Put(key, _store.Keep(value), new Revision(_begin + 1, _changes++), lease);
         }
 
         /// <summary>Puts a live key with the value that it has. Both versions share the value's bytes, because the request has paid for none.</summary>

@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Persistence.Io;
 
 namespace Kv.Actors.Mvcc;
 
@@ -9,6 +10,9 @@ namespace Kv.Actors.Mvcc;
 /// </remarks>
 public sealed partial class MvccStore
 {
+    /// <summary>A batch should end once it has added this many bytes, so that its values can move to files.</summary>
+    internal const long BatchBytes = 4 << 20;
+
     private readonly WriteTxn _txn;
     private readonly ValueSegments _values = new();
     private List<KeyVersion> _fresh = [];
@@ -20,6 +24,7 @@ public sealed partial class MvccStore
     private SkippedRevisions _skipped = SkippedRevisions.None;
     private long _records;
     private long _recordBytes;
+    private long _gainedBeforeBatch;
     private long _eventBytes;
     private long _keyMemoryBytes;
     private long _loneTombstoneBytes;
@@ -62,6 +67,15 @@ public sealed partial class MvccStore
         DeletionBytes = _deletionBytes,
     };
 
+    /// <summary>The size of all records that transactions have added. A compaction does not lower it. Writer only.</summary>
+    internal long GainedBytes { get; private set; }
+
+    /// <summary>Whether the changes since the last <see cref="Publish"/> have reached <see cref="BatchBytes"/>. Writer only.</summary>
+    internal bool IsBatchFull => GainedBytes - _gainedBeforeBatch >= BatchBytes;
+
+    /// <summary>Takes the values of a batch beyond twice <see cref="BatchBytes"/>, because one entry can add any amount. Null keeps them in memory.</summary>
+    internal IValueOverflow? Overflow { get; set; }
+
     /// <summary>Whether a key exists, published or not. Writer only.</summary>
     internal bool Contains(ReadOnlySpan<byte> key) => _txn.Get(key) is not null;
 
@@ -101,6 +115,7 @@ public sealed partial class MvccStore
             throw new InvalidOperationException($"published inside the transaction begun at revision {_current}");
         }
 
+        _gainedBeforeBatch = GainedBytes;
         if (_changed)
         {
             _changed = false;
@@ -270,6 +285,13 @@ public sealed partial class MvccStore
     };
 
     /// <summary>Adds a put to tree and history. Returns the live version it replaces.</summary>
+    private ValuePlace Keep(ReadOnlyMemory<byte> value)
+    {
+        var overflows = GainedBytes - _gainedBeforeBatch >= 2 * BatchBytes && !value.IsEmpty;
+        var inFile = overflows ? Overflow?.TryAdd(value.Span, Crc32C.Compute(value.Span)) : null;
+        return inFile ?? _values.Add(value);
+    }
+
     private KeyVersion? Put(byte[] key, in ValuePlace place, Revision mod, LeaseId lease)
     {
         var slot = _tree.Open(key);
@@ -330,8 +352,10 @@ public sealed partial class MvccStore
 
     private void Note(KeyVersion change)
     {
+        var before = _recordBytes;
         _fresh.Add(change);
         Count(change, 1);
+        GainedBytes += _recordBytes - before;
         _changed = true;
     }
 }

@@ -6,16 +6,17 @@ namespace Kv.Actors.ZooKeeperTree;
 
 /// <summary>Ends the session of a revoked lease: updates the parents of its ephemeral nodes and emits the events. The caller deletes the nodes.</summary>
 /// <remarks>
-/// Raft's heartbeats wait for this, and a session may have 100,000 nodes. So nothing is kept for a node, and a parent is written once: the keys are sorted,
-/// and siblings follow each other.
+/// Raft's heartbeats wait for this, and a session may have 100,000 nodes under as many parents. So nothing is kept for a node or a parent, and a parent is
+/// written once: the keys are sorted, and siblings follow each other. All members must write in the same order: first the nodes' data, then the parents.
 /// </remarks>
 internal sealed class SessionEnd(IModuleHost host, MvccStore.WriteTxn txn)
 {
-    private readonly TreeTxn _parents = new(host, txn, TreeState.Read(txn).GetValueOrDefault());
+    private readonly TreeState _state = TreeState.Read(txn).GetValueOrDefault();
 
     /// <param name="keys">The keys of the lease, in ascending order.</param>
     public void Apply(IReadOnlyList<byte[]> keys)
     {
+        var families = new List<(int First, int Count)>();
         for (var i = 0; i < keys.Count; i++)
         {
             if (TreeKeys.Sessions.Contains(keys[i]) && txn.Get(keys[i]) is { } session)
@@ -30,29 +31,48 @@ internal sealed class SessionEnd(IModuleHost host, MvccStore.WriteTxn txn)
                     i++;
                 }
 
-                TryRemoveSiblings(keys, first, i - first + 1);
+                if (FindParent(keys[first]) is { } parent)
+                {
+                    families.Add((first, i - first + 1));
+                    TryRemoveSiblings(parent, keys, first, i - first + 1);
+                }
             }
         }
 
-        _parents.Commit();
+        foreach (var (first, count) in families)
+        {
+            var (tree, path, node) = FindParent(keys[first])!;
+            tree.Put(path, node with { Children = node.Children - count, Pzxid = tree.Zxid });
+            tree.Commit();
+        }
     }
 
-    /// <summary>Returns false if a record is damaged, which must not keep the session from ending.</summary>
-    private bool TryRemoveSiblings(IReadOnlyList<byte[]> keys, int first, int count)
+    /// <summary>Returns null if the parent is missing or its record is damaged, which must not keep the session from ending.</summary>
+    private Parent? FindParent(byte[] key)
     {
         try
         {
-            if (NodePath.ParentOf(TreeKeys.PathOfNode(keys[first])) is not { } parentPath || _parents.Find(parentPath) is not { } parent)
-            {
-                return false;
-            }
+            var tree = new TreeTxn(host, txn, _state);
+            return NodePath.ParentOf(TreeKeys.PathOfNode(key)) is { } path && tree.Find(path) is { } node ? new Parent(tree, path, node) : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
 
-            var zxid = _parents.Zxid;
-            var childrenChanged = new TreeEvent.NodeChanged(EventType.ChildrenChanged, parentPath, zxid, parent.Acl);
-            _parents.Put(parentPath, parent with { Children = parent.Children - count, Pzxid = zxid });
+    /// <summary>Returns false if a record is damaged, which must not keep the session from ending.</summary>
+    private bool TryRemoveSiblings(Parent parent, IReadOnlyList<byte[]> keys, int first, int count)
+    {
+        try
+        {
+            var zxid = parent.Tree.Zxid;
+            var childrenChanged = new TreeEvent.NodeChanged(EventType.ChildrenChanged, parent.Path, zxid, parent.Node.Acl)
+                .WithAclIn(txn.Get(TreeKeys.Node(parent.Path))!);
             for (var i = first; i < first + count; i++)
             {
-                var node = TreeNode.Read(txn.Get(keys[i]) ?? throw new InvalidDataException("a key of the lease is missing"));
+                var record = txn.Get(keys[i]) ?? throw new InvalidDataException("a key of the lease is missing");
+                var node = TreeNode.Read(record);
                 if (node.HasDataKey)
                 {
                     host.Delete(txn, KeyRange.One(TreeKeys.Data(TreeKeys.PathOfNode(keys[i]))));
@@ -60,7 +80,7 @@ internal sealed class SessionEnd(IModuleHost host, MvccStore.WriteTxn txn)
 
                 if (host.IsObserved)
                 {
-                    host.Emit(new TreeEvent.NodeChanged(EventType.Deleted, TreeKeys.PathOfNode(keys[i]), zxid, node.Acl));
+                    host.Emit(new TreeEvent.NodeChanged(EventType.Deleted, TreeKeys.PathOfNode(keys[i]), zxid, node.Acl).WithAclIn(record));
                     host.Emit(childrenChanged);
                 }
             }
@@ -72,4 +92,6 @@ internal sealed class SessionEnd(IModuleHost host, MvccStore.WriteTxn txn)
             return false;
         }
     }
+
+    private sealed record Parent(TreeTxn Tree, string Path, TreeNode Node);
 }

@@ -14,7 +14,7 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
 
     private readonly List<Slot> _slots = new(FewSlots);
     private Dictionary<string, Slot>? _index;
-    private List<TreeEvent>? _events;
+    private List<TreeEvent.NodeChanged>? _events;
 
     /// <summary>The zxid that the changes get.</summary>
     public long Zxid => txn.WriteRevision + state.ZxidOffset;
@@ -53,7 +53,9 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
     {
         if (host.IsObserved)
         {
-            (_events ??= []).Add(new TreeEvent.NodeChanged(type, path, Zxid, node.Acl));
+            var change = new TreeEvent.NodeChanged(type, path, Zxid, node.Acl);
+            var stored = node.Acl.Encoded.IsEmpty ? null : SlotOf(path)?.RecordWithAcl;
+            (_events ??= []).Add(stored is null ? change : change.WithAclIn(stored));
         }
     }
 
@@ -68,12 +70,19 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
             }
         }
 
-        _events?.ForEach(host.Emit);
+        _events?.ForEach(change => host.Emit(WithWrittenAcl(change)));
+    }
+
+    /// <summary>Lets the event of a new ACL refer to the record that was written with it. A multi may have left none.</summary>
+    private TreeEvent.NodeChanged WithWrittenAcl(TreeEvent.NodeChanged change)
+    {
+        var slot = change.Acl.Encoded.IsEmpty ? null : SlotOf(change.Path);
+        return slot is { Node: { } node } && node.Acl == change.Acl && txn.Get(slot.Key) is { } written ? change.WithAclIn(written) : change;
     }
 
     private void Write(string path, Slot slot)
     {
-        var (before, after) = (slot.Stored, slot.Node);
+        var after = slot.Node;
         if (after is null)
         {
             host.Delete(txn, KeyRange.One(slot.Key));
@@ -87,16 +96,16 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
         {
             host.Put(txn, TreeKeys.Data(path), after.Data);
         }
-        else if (before is { HasDataKey: true } && after is not { HasDataKey: true })
+        else if (slot.HadDataKey && after is not { HasDataKey: true })
         {
             host.Delete(txn, KeyRange.One(TreeKeys.Data(path)));
         }
 
-        if (after is { IsSwept: true } && before is not { IsSwept: true })
+        if (after is { IsSwept: true } && !slot.WasSwept)
         {
             host.Put(txn, TreeKeys.Sweep(path), default);
         }
-        else if (before is { IsSwept: true } && after is not { IsSwept: true })
+        else if (slot.WasSwept && after is not { IsSwept: true })
         {
             host.Delete(txn, KeyRange.One(TreeKeys.Sweep(path)));
         }
@@ -105,6 +114,7 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
     private void Change(string path, TreeNode? node)
     {
         var slot = SlotOf(path) ?? throw new InvalidDataException($"{path} is not a path");
+        slot.RecordWithAcl = node is null || node.Acl == slot.Node?.Acl ? slot.RecordWithAcl : null;
         (slot.Node, slot.IsChanged) = (node, true);
     }
 
@@ -123,22 +133,33 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
 
         if (found is null && path.Length > 0 && TreeKeys.Node(path) is { } key)
         {
-            _slots.Add(found = new Slot(path, key, txn.Get(key) is { } record ? TreeNode.Read(record) : null));
+            _slots.Add(found = new Slot(path, key, txn.Get(key)));
             _index?.Add(path, found);
         }
 
         return found;
     }
 
+    /// <remarks>It keeps nothing of a deleted node's value, because a multi can delete more ACLs than fit into memory.</remarks>
     private sealed class Slot
     {
-        public Slot(string path, byte[] key, TreeNode? stored) => (Path, Key, Stored, Node) = (path, key, stored, stored);
+        public Slot(string path, byte[] key, KeyVersion? record)
+        {
+            (Path, Key, RecordWithAcl) = (path, key, record);
+            Node = record is null ? null : TreeNode.Read(record);
+            (HadDataKey, WasSwept) = (Node is { HasDataKey: true }, Node is { IsSwept: true });
+        }
 
         public string Path { get; }
 
         public byte[] Key { get; }
 
-        public TreeNode? Stored { get; }
+        public bool HadDataKey { get; }
+
+        public bool WasSwept { get; }
+
+        /// <summary>The stored record, until the node gets another ACL.</summary>
+        public KeyVersion? RecordWithAcl { get; set; }
 
         public TreeNode? Node { get; set; }
 

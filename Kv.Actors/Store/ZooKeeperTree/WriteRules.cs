@@ -27,7 +27,12 @@ internal readonly record struct WriteRules(long Session, Identities Caller, long
             OpCode.Check => Check(tree, operation),
             _ => Create(tree, operation),
         };
-        tree.AclBytes += operation.Result?.Acl.Encoded.Length ?? 0;
+        if (operation.Result is { Acl.Encoded.Length: > 0 and var aclBytes } result)
+        {
+            tree.AclBytes += aclBytes;
+            operation.Result = result with { Acl = default };  // the response has no ACL, and one entry has many results
+        }
+
         if (error != ZooError.None)
         {
             return error;

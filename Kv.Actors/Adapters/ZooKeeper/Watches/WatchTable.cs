@@ -120,7 +120,8 @@ internal sealed class WatchTable(long maxBytes)
             return;
         }
 
-        var (notification, acl) = (Notification.Of(change.Type, change.Path, change.Zxid), change.Acl.Encoded.IsEmpty ? null : change.Acl.Entries());
+        var notification = Notification.Of(change.Type, change.Path, change.Zxid);
+        var acl = change.ReadAcl() is { Encoded.IsEmpty: false } restricted ? restricted.Entries() : null;
         foreach (var watcher in _matched)
         {
             if (watcher.MayRead(change.Path) && (acl is null || Acl.Allows(acl, watcher.Identities, Permissions.Read)))

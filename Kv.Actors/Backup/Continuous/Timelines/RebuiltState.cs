@@ -21,7 +21,7 @@ internal sealed class RebuiltState : IDisposable
     private readonly ScratchDirectory _scratch;
     private readonly ICheckpointStore _files;
     private readonly StateMachine _machine;
-    private long _unsavedBytes;
+    private long _savedBytes;                                  // the bytes that the store had gained when its values were last moved
 
     /// <summary>Loads a base whose segments are in a scratch directory. That directory is disposed with this object.</summary>
     /// <exception cref="DamagedFileException">A segment does not match the manifest.</exception>
@@ -34,6 +34,7 @@ internal sealed class RebuiltState : IDisposable
         _files = ICheckpointStore.For(scratch, scratch.Path, RaftActor.Id, limits);
         using var manifest = content.Open();
         _machine = _files.LoadSegments(manifest, content.Meta, new StateMachine(default, quotaBytes: 0));
+        Keys.Overflow = _files.Segments.Values?.Spilled;
     }
 
     /// <summary>The position of <see cref="Root"/>.</summary>
@@ -70,18 +71,13 @@ internal sealed class RebuiltState : IDisposable
             }
 
             (Position, term) = (after, entry.Term);
+            if (Keys.IsBatchFull)
+            {
+                EndBatch(term);
+            }
         }
 
-        while (Keys.IsCompacting)
-        {
-            Keys.CompactStep();
-        }
-
-        _files.Segments.Limits.Keys.CheckGrowth(Keys.Stats, _machine.Members);
-        _machine.Publish(Position.Index, term);
-        _machine.TakeLeaseChanges();
-        Keys.TakeChanges();
-        MoveValuesToFiles(log.Bytes);
+        EndBatch(term);
     }
 
     /// <summary>Writes the state in the format of <c>etcdctl snapshot save</c>.</summary>
@@ -150,18 +146,32 @@ internal sealed class RebuiltState : IDisposable
         }
     }
 
-    private void MoveValuesToFiles(long appliedBytes)
+    private void EndBatch(ulong term)
     {
-        _unsavedBytes += appliedBytes;
-        if (_unsavedBytes / 2 < _files.Segments.Limits.MemoryBytes)
+        while (Keys.IsCompacting)
+        {
+            Keys.CompactStep();
+        }
+
+        _files.Segments.Limits.Keys.CheckGrowth(Keys.Stats, _machine.Members);
+        _machine.Publish(Position.Index, term);
+        _machine.TakeLeaseChanges();
+        Keys.TakeChanges();
+        MoveValuesToFiles();
+    }
+
+    private void MoveValuesToFiles()
+    {
+        var unsavedBytes = Keys.GainedBytes - _savedBytes;
+        if (unsavedBytes / 2 < _files.Segments.Limits.MemoryBytes)
         {
             return;
         }
 
-        _scratch.RequireRoom(2 * _unsavedBytes);               // the new records, and as many in rewritten segments
+        _scratch.RequireRoom(2 * unsavedBytes);                // the new records, and as many in rewritten segments
         var segments = (IManifestSource)_files.Capture(Root, new RaftEvent.Checkpoint(Root.Meta, default, default));
         segments.WriteSegments(sync: static _ => { }, log: static _ => { });
         segments.Stored();
-        _unsavedBytes = 0;
+        _savedBytes = Keys.GainedBytes;
     }
 }

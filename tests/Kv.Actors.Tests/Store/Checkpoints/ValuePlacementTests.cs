@@ -144,6 +144,29 @@ public sealed class ValuePlacementTests
         CheckAll();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Values_that_the_log_does_not_have_leave_memory_unless_the_disk_is_full(bool hasRoom)
+    {
+        const long memoryBytes = Some / 3;
+        using var log = WalWriter.Open(_disk, "/wal", Log(200_000));
+        var values = new ValuePlacement(_disk, memoryBytes) { Log = new LoggedValues("/wal", log, "raft"), ReadFailed = _failures.Add };
+        _disk.CreateDirectory("/snap");
+        values.SpillTo("/snap");
+        _disk.CapacityBytes -= hasRoom ? 0 : _disk.Space("/snap").FreeBytes;
+        for (var from = 0; from < Keys; from += 10)
+        {
+            Put(key => key >= from && key < from + 10);
+            values.Applied(Store.Root, 10 * ValueBytes, isReplay: true, new Stalled());
+        }
+
+        Assert.Empty(_failures);
+        Assert.Equal(hasRoom, InMemory().Bytes <= 2 * memoryBytes);
+        Assert.Empty(_disk.List("/snap"));
+        CheckAll();
+    }
+
     /// <summary>The search begins before the changes. An older write of the same value matches a later change, and earlier ones are skipped.</summary>
     [Fact]
     public async Task Large_values_that_recur_under_one_key_are_all_found_in_the_log()
