@@ -7,7 +7,7 @@ namespace Kv.Gateway.Http2;
 /// <summary>Accounts for the <see cref="ResponseMemory"/> that one connection holds, and detects clients that do not read their responses.</summary>
 /// <remarks>A feature of the connection, and so of its requests. Thread-safe, except for <see cref="HasStalled"/>, which only one timer may call.</remarks>
 /// <param name="all">The total over all connections.</param>
-/// <param name="connection">Closed if it takes memory beyond <see cref="ResponseMemory.Excess"/>.</param>
+/// <param name="connection">Closed if it holds the most beyond <see cref="ResponseMemory.Excess"/>.</param>
 internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, ConnectionContext? connection = null)
 {
     /// <summary>Within <see cref="ResponseMemory.MaxStall"/>, a client must read at least the bytes it holds divided by this number.</summary>
@@ -19,11 +19,17 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     /// <summary>The same beyond one and a half times the excess, which thousands of connections reach within their shares.</summary>
     private const int LastShare = 8 * 1024;
 
+    /// <summary>The largest holder is closed when smaller ones have waited at this many checks in a row. A fast reader has finished by then.</summary>
+    private const int MaxBlockingChecks = 3;
+
     private static readonly Lock _adding = new();
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
 
     private readonly long[] _parts = new long[(int)HeldFor.Queued + 1];
+    private readonly Lock _listing = new();
     private long _held;
+    private long _smallWaitsAtCheck;
+    private int _blockingChecks;
     private bool _isEvicted;
     private long _taken;                                       // bytes of delayed responses that were read, and of requests that ended
     private long _takenAtCheck = -1;                           // _taken at the previous check, if memory was very short then
@@ -49,7 +55,9 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
     /// <summary>Whether the connection is about to be closed. On a busy member that takes a moment, in which nothing more should be buffered.</summary>
     public bool IsEvicted => Volatile.Read(ref _isEvicted);
 
-    private long OthersAboveLimit => all.Held - Volatile.Read(ref _held) - all.Limit;
+    private long Held => Volatile.Read(ref _held);
+
+    private long OthersAboveLimit => all.Held - Held - all.Limit;
 
     /// <summary>Returns the feature of a connection, and adds it if there is none.</summary>
     public static ClientMemory Of(ConnectionContext connection, ResponseMemory all, TimeProvider clock)
@@ -114,13 +122,18 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
         Interlocked.Add(ref _parts[(int)use], bytes);
         var held = Interlocked.Add(ref _held, bytes);
         all.Hold(bytes);
+        if ((held > ResponseMemory.Share) != (held - bytes > ResponseMemory.Share))
+        {
+            UpdateLargeHolders();
+        }
+
         if (bytes < 0 && use is (HeldFor.Request or HeldFor.Upload or HeldFor.Running))
         {
             Take(-bytes);
         }
-        else if (bytes > 0 && held > LastShare && OthersAboveLimit >= all.Excess * (held > LeastShare ? 1 : 1.5))
+        else if (bytes > 0 && held > LastShare && OthersAboveLimit - (all.Excess * (held > LeastShare ? 1 : 1.5)) is >= 0 and var beyond && !IsEvicted)
         {
-            Evict();
+            EvictLargest(held, beyond);
         }
     }
 
@@ -150,6 +163,7 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
         }
 
         _takenAtCheck = isVeryShort ? taken : -1;
+        EvictIfBlocking();
         if (held <= ResponseMemory.Share)
         {
             _progressed = null;
@@ -180,7 +194,65 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock, Conne
         ThreadPool.UnsafeQueueUserWorkItem(static evicted => evicted.Abort(), connection, preferLocal: true);
     }
 
-    private bool MayHold(long bytes) => bytes <= LeastShare || !all.IsFull || (bytes <= ResponseMemory.Share && !IsVeryShort);
+    private bool MayHold(long bytes)
+    {
+        if (bytes <= LeastShare || !all.IsFull)
+        {
+            return true;
+        }
+
+        var isWithinShare = bytes <= ResponseMemory.Share;
+        if (isWithinShare && IsVeryShort)
+        {
+            all.CountSmallWait();
+            return false;
+        }
+
+        return isWithinShare;
+    }
+
+    private void UpdateLargeHolders()
+    {
+        using var locked = _listing.EnterScope();
+        Volatile.Write(ref _blockingChecks, 0);
+        if (connection is not null && Held > ResponseMemory.Share)
+        {
+            all.LargeHolders[this] = true;
+        }
+        else
+        {
+            all.LargeHolders.TryRemove(this, out _);
+        }
+    }
+
+    /// <summary>Frees more than some bytes. It closes connections that hold over twice as much as this one, and this one if they do not suffice.</summary>
+    private void EvictLargest(long held, double bytes)
+    {
+        var holders = all.LargeHolders.Select(static entry => (Client: entry.Key, entry.Key.Held));
+        foreach (var larger in holders.Where(holder => holder.Held > 2 * held).OrderByDescending(static holder => holder.Held))
+        {
+            larger.Client.Evict();
+            bytes -= larger.Held;
+            if (bytes < 0)
+            {
+                return;
+            }
+        }
+
+        Evict();
+    }
+
+    private void EvictIfBlocking()
+    {
+        var waits = all.SmallWaits;
+        var isBlocking = waits != _smallWaitsAtCheck && Held > 2 * ResponseMemory.Share;
+        _smallWaitsAtCheck = waits;
+        _blockingChecks = isBlocking ? _blockingChecks + 1 : 0;
+        if (_blockingChecks >= MaxBlockingChecks && all.LargeHolders.All(other => other.Key.Held <= Held))
+        {
+            Evict();
+        }
+    }
 
     private void CloseIfStalled()
     {

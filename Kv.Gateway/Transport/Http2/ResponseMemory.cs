@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 
 namespace Kv.Gateway.Http2;
@@ -7,7 +8,7 @@ namespace Kv.Gateway.Http2;
 /// When the limit is reached, a client that holds much memory must wait for further responses, and is refused after <see cref="WaitTimeout"/>. A client that
 /// reads almost nothing for <see cref="MaxStall"/> is disconnected. Clients that read their responses are not affected. Thread-safe.
 /// <para>Every connection may hold its <see cref="Share"/> and one more response, so many connections together can exceed the limit. <see cref="Excess"/>
-/// bounds that.</para>
+/// bounds that, and the connections that hold the most are closed first.</para>
 /// </remarks>
 internal abstract class ResponseMemory
 {
@@ -24,12 +25,19 @@ internal abstract class ResponseMemory
     public static readonly TimeSpan MaxStall = TimeSpan.FromSeconds(30);
 
     private UploadQueue? _uploads;
+    private long _smallWaits;
 
     /// <summary>The present limit in bytes.</summary>
     public abstract long Limit { get; }
 
     /// <summary>The large requests of all connections.</summary>
     public UploadQueue Uploads => _uploads ?? LazyInitializer.EnsureInitialized(ref _uploads, () => new UploadQueue(this));
+
+    /// <summary>The connections that hold more than their <see cref="Share"/>.</summary>
+    public ConcurrentDictionary<ClientMemory, bool> LargeHolders { get; } = [];
+
+    /// <summary>How often a connection had to wait although it was within its <see cref="Share"/>.</summary>
+    public long SmallWaits => Volatile.Read(ref _smallWaits);
 
     /// <summary>Bytes that are held.</summary>
     public abstract long Held { get; }
@@ -45,6 +53,9 @@ internal abstract class ResponseMemory
 
     /// <summary>Whether so little of the limit is used, even with these bytes, that saving memory is not worth a copy.</summary>
     public bool IsPlentiful(long bytes) => Held + bytes < Limit / 8;
+
+    /// <summary>Adds to <see cref="SmallWaits"/>.</summary>
+    public void CountSmallWait() => Interlocked.Increment(ref _smallWaits);
 
     /// <summary>Accounts for held bytes; a negative number releases them.</summary>
     public abstract void Hold(long bytes);

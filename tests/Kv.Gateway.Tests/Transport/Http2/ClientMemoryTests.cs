@@ -11,6 +11,7 @@ public sealed class ClientMemoryTests
     private const int Held = 80_000_000;
     private readonly FakeTimeProvider _clock = new();
     private readonly ClientMemory _client;
+    private readonly FakeResponseMemory _bounded = new(static () => 1_000_000) { ExcessBytes = 1_000_000 };
     private long _limit = 1_000_000;
 
     public ClientMemoryTests() => _client = new ClientMemory(new FakeResponseMemory(() => _limit), _clock);
@@ -82,6 +83,53 @@ public sealed class ClientMemoryTests
 
         Assert.Equal(isEvicted, client.IsEvicted);
         await Eventually.HoldsAsync(() => connection.ConnectionClosed.IsCancellationRequested == isEvicted);
+    }
+
+    [Fact]
+    public async Task The_only_large_holder_is_evicted_when_a_small_one_takes_memory()
+    {
+        await using DefaultConnectionContext first = new("large"), second = new("small");
+        var (large, small) = (new ClientMemory(_bounded, _clock, first), new ClientMemory(_bounded, _clock, second));
+        large.Hold(Held);
+        Assert.False(large.IsEvicted);
+
+        small.Hold(20_000);
+        small.Hold(20_000);                                    // before the large holder has released anything
+
+        Assert.Equal((true, false), (large.IsEvicted, small.IsEvicted));
+        large.Hold(-Held);
+        Assert.Empty(_bounded.LargeHolders);
+    }
+
+    [Fact]
+    public async Task Among_equal_holders_the_one_that_takes_more_is_evicted()
+    {
+        await using DefaultConnectionContext first = new("first"), second = new("second");
+        var (earlier, later) = (new ClientMemory(_bounded, _clock, first), new ClientMemory(_bounded, _clock, second));
+        earlier.Hold(Held);
+        later.Hold(Held);
+
+        Assert.Equal((false, true), (earlier.IsEvicted, later.IsEvicted));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_largest_holder_is_evicted_if_a_small_one_keeps_waiting_for_it(bool readsFast)
+    {
+        await using var connection = new DefaultConnectionContext("large");
+        var large = new ClientMemory(_bounded, _clock, connection);
+        large.Hold(Held);
+        for (var second = 0; second < 3; second++)
+        {
+            Assert.False(large.IsEvicted);
+            Assert.False(new ClientMemory(_bounded, _clock).HasRoomFor(100_000));
+            large.Hold(readsFast ? -Held : 0);
+            large.Hold(readsFast ? Held : 0);
+            large.HasStalled();
+        }
+
+        Assert.Equal(!readsFast, large.IsEvicted);
     }
 
     private bool HasStalledAfter(int seconds)
