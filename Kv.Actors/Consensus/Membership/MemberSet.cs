@@ -92,6 +92,7 @@ public sealed class MemberSet
     {
         _members = members;
         _removed = removed;
+        ServingCount = members.Values.Count(static member => !member.IsLearner || member.IsReplica);
         VotersByKeyMemory = [.. members.Values.Where(static member => !member.IsLearner).OrderByDescending(static member => member.KeyMemoryBytes)];
     }
 
@@ -106,6 +107,9 @@ public sealed class MemberSet
 
     /// <summary>The voters by their limit for the memory of keys, the largest first.</summary>
     internal ImmutableArray<ClusterMember> VotersByKeyMemory { get; }
+
+    /// <summary>The number of members that take writes from clients: the voters and the replicas.</summary>
+    internal int ServingCount { get; }
 
     /// <summary>The voters and the plain learners, by ascending id.</summary>
     internal IEnumerable<ClusterMember> WithoutReplicas => All.Where(static member => !member.IsReplica);

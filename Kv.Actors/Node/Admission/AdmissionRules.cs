@@ -60,7 +60,7 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
     }
 
     /// <summary>Returns the reservations that this member's writes in progress may have. The members do not know each other's.</summary>
-    public long MaxReservedBytes(StoreRoot root) => Math.Max(KeyMemoryOf(root).Bytes / OvershootPart, LeastOvershootBytes) / VotersOf(root);
+    public long MaxReservedBytes(StoreRoot root) => Math.Max(KeyMemoryOf(root).Bytes / OvershootPart, LeastOvershootBytes) / WritersOf(root);
 
     public Refusal? CheckScan(Tenant? tenant, RequesterKind kind, in Demand demand)
     {
@@ -141,7 +141,7 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
     public TenantShare LeaseShareOf(StoreRoot root, Tenant tenant, in LeaseCounts counts = default) =>
         TenantShare.Of(LeaseLimitOf(root).Total, root.Kv.Stats.Leases + counts.Pending, root.TenantSpace.LeasesOf(tenant) + counts.PendingOfTenant);
 
-    private static int VotersOf(StoreRoot root) => Math.Max(1, root.Members.VotersByKeyMemory.Length);
+    private static int WritersOf(StoreRoot root) => Math.Max(1, root.Members.ServingCount);
 
     /// <summary>The write that crosses the limit is accepted, unless it has tens of thousands of puts, as nested transactions can.</summary>
     private bool FitsKeyMemory(StoreRoot root, long puts)
@@ -149,7 +149,7 @@ internal sealed class AdmissionRules(KvSettings settings, NodeId self)
         var limit = KeyMemoryOf(root);
         var freeBytes = limit.Bytes - limit.UsedBy(root.Kv.Stats);
         var putBytes = puts * KeyMemory.PutBytes;
-        return freeBytes > 0 && putBytes - (freeBytes / VotersOf(root)) <= Math.Max(limit.Bytes / OvershootPart, LeastOvershootBytes);
+        return freeBytes > 0 && putBytes - (freeBytes / WritersOf(root)) <= Math.Max(limit.Bytes / OvershootPart, LeastOvershootBytes);
     }
 
     private static KvError CheckOwners(StoreRoot root, TxnRequest txn, string user)

@@ -1,6 +1,7 @@
 using Kv.Actors.Admission;
 using Kv.Actors.Apply;
 using Kv.Actors.Auth;
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -68,6 +69,20 @@ public sealed class AdmissionRulesTests
         var request = new InternalRaftRequest { Txn = new TxnRequest { Success = { Enumerable.Repeat(new RequestOp { RequestTxn = inner }, transactions) } } };
 
         Assert.Equal(expected, rules.CheckStore<TxnResponse>(new StateMachine(new NodeId(1), 0).Root, request)?.Error);
+    }
+
+    [Fact]
+    public void Replicas_share_the_reserve_for_writes_in_progress()
+    {
+        var rules = new AdmissionRules(KvSettings.Read(ReferenceConfig.Load()), new NodeId(1));
+        var alone = new StateMachine(new NodeId(1), 0).Root with { Members = MemberSet.Empty.With(Member(1, isLearner: false)) };
+        var withLearner = alone with { Members = alone.Members.With(Member(2, isLearner: true)) };
+        var withReplica = alone with { Members = alone.Members.With(Member(2, isLearner: true) with { IsReplica = true }) };
+
+        Assert.Equal(rules.MaxReservedBytes(alone), rules.MaxReservedBytes(withLearner));
+        Assert.Equal(rules.MaxReservedBytes(alone) / 2, rules.MaxReservedBytes(withReplica));
+
+        static ClusterMember Member(ulong id, bool isLearner) => new(new NodeId(id), $"{id}", [$"http://{id}"], [], isLearner);
     }
 
     [Fact]
