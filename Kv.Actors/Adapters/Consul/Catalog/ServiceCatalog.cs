@@ -80,10 +80,13 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
     /// <summary>Returns all instances of all services.</summary>
     public List<ServiceEntry> Services()
     {
-        var entries = ReadAll(CatalogKeys.Services, ReadService);
+        var entries = RegisteredServices();
         ReadPlain(KeyRange.Prefix(CatalogKeys.Discovery), entries, null);
         return Sorted(entries);
     }
+
+    /// <summary>Returns the instances without those of Kv.Client, which have no checks, and may be too many to decode at each start.</summary>
+    public List<ServiceEntry> RegisteredServices() => ReadAll(CatalogKeys.Services, ReadService);
 
     /// <summary>Returns the instances on a node.</summary>
     public List<ServiceEntry> OfNode(string node)

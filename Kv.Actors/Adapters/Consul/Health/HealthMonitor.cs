@@ -204,7 +204,7 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
 
     private void RefreshAll(ServiceCatalog catalog)
     {
-        var all = catalog.Nodes().Concat<CheckedEntry>(catalog.Services())
+        var all = catalog.Nodes().Concat<CheckedEntry>(catalog.RegisteredServices())
             .Where(static entry => !entry.IsPlain)
             .ToDictionary(static entry => entry.Key);
         foreach (var key in _owned.Keys.Where(key => !all.ContainsKey(key)).ToList())
