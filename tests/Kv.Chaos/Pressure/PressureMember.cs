@@ -26,6 +26,7 @@ internal sealed class PressureMember : IDisposable
         [
             .. tls, $"--listen-metrics-urls=http://127.0.0.1:{_metricsPort}",
             "--auto-compaction-retention=0",                   // the planned history must stay in memory
+            "--bcrypt-cost=4",                                 // thousands of users log in
             "--enable-zookeeper", $"--listen-zookeeper-urls={scheme}://127.0.0.1:{ZooKeeperPort}",
             "--enable-consul", $"--listen-consul-urls={ConsulUrl}", $"--listen-consul-dns=127.0.0.1:{FreePorts.Next()}",
         ]);

@@ -1,3 +1,4 @@
+using Kv.Chaos.Pressure.Amplifiers;
 using Kv.Chaos.Pressure.Shapes;
 using Kv.Chaos.Pressure.Store;
 
@@ -17,16 +18,21 @@ internal sealed record PressurePlan(int Seed, Machine Machine, StorePlan Store, 
         }
     }
 
+    /// <summary>Runs after the load; null for none.</summary>
+    public Amplifier? Amplifier { get; init; }
+
     public static PressurePlan Draw(int seed)
     {
         var random = new Random(ClientSeed.Of(seed, "pressure"));
         var machine = Machine.Draw(random);
         var store = StorePlan.Draw(random, machine.KeyBytes);
         var shapes = Enumerable.Range(0, random.Next(2, 5)).Select(_ => DrawShape(random, store)).ToList();
-        return new PressurePlan(seed, machine with { HasClientCertificates = machine.HasTls && random.Chance(0.5) }, store, shapes);
+        machine = machine with { HasClientCertificates = machine.HasTls && random.Chance(0.5) };
+        return new PressurePlan(seed, machine, store, shapes) { Amplifier = random.Chance(0.6) ? Amplifier.Draw(random) : null };
     }
 
-    public override string ToString() => $"seed {Seed}: {Machine}\n  store: {Store}{string.Concat(Shapes.Select(static shape => $"\n  {shape}"))}";
+    public override string ToString() =>
+        string.Join("\n  ", ((object?[])[$"seed {Seed}: {Machine}", $"store: {Store}", .. Shapes, Amplifier]).OfType<object>());
 
     private static Shape DrawShape(Random random, StorePlan store) => random.Next(100) switch
     {

@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Chaos.Pressure;
 
-/// <summary>Runs one plan: fills the store, applies the load, deletes the keys, restarts the members, and checks them after each step.</summary>
+/// <summary>Runs one plan: fills the store, applies the load, deletes the keys, amplifies, restarts the members, and checks them after each step.</summary>
 internal sealed class PressureRun(PressurePlan plan, PressureCluster cluster, Action<string> log)
 {
     /// <summary>The limits whose use must return to its level, with the amount that the harness itself may add.</summary>
@@ -43,7 +43,7 @@ internal sealed class PressureRun(PressurePlan plan, PressureCluster cluster, Ac
             await RunStepsAsync(exit.Token);
         }
         catch (Exception failure) when (failure is RpcException or TimeoutException or InvalidOperationException or OperationCanceledException
-                                            or HttpRequestException)
+                                            or HttpRequestException or IOException)
         {
             failures.Add(failure.Message[..Math.Min(failure.Message.Length, 2000)]);
         }
@@ -74,7 +74,7 @@ internal sealed class PressureRun(PressurePlan plan, PressureCluster cluster, Ac
 
         Begin("load");
         using var end = CancellationTokenSource.CreateLinkedTokenSource(exit);
-        end.CancelAfter(plan.Time);
+        end.CancelAfter(plan.Shapes.Count > 0 ? plan.Time : TimeSpan.FromSeconds(1));
         var witness = new Witness(channel, _evidence);
         var load = new Load(cluster, _evidence, revision, end.Token);
         var shapes = plan.Shapes.Select(shape => shape.RunAsync(load)).ToList();
@@ -91,9 +91,17 @@ internal sealed class PressureRun(PressurePlan plan, PressureCluster cluster, Ac
         Begin("delete");
         await checks.DeleteAllAsync();
 
+        if (plan.Amplifier is { } amplifier)
+        {
+            Begin("amplify");
+            await checks.FreeSpaceAsync();
+            log($"  {await amplifier.RunAsync(cluster, await cluster.FindLeaderAsync(), enoughBytes: (2L * plan.Machine.Mebibytes) << 20, exit)}");
+        }
+
         Begin("restart");
         await cluster.Servers.KillAsync();
         await cluster.Servers.LaunchAsync();
+        await (plan.Amplifier?.ReleaseAsync(cluster, exit) ?? Task.CompletedTask);
         await checks.CheckWitnessAsync(witness);
         Begin("done");
     }

@@ -3,6 +3,7 @@ using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.V3Electionpb;
 using Kv.Chaos.Pressure;
+using Kv.Chaos.Pressure.Amplifiers;
 using Kv.Chaos.Pressure.Shapes;
 using Kv.Chaos.Pressure.Store;
 using Kv.Interop.ZooKeeper;
@@ -13,7 +14,7 @@ using Xunit;
 
 namespace Kv.Chaos.Tests;
 
-/// <summary>Runs a few seeds of the pressure mode, and loads that have ended members of release 0.4.0.</summary>
+/// <summary>Runs a few seeds of the pressure mode, and loads that have ended members of earlier releases.</summary>
 [Heavy]
 [SystemTier(Suite.Operations)]
 public sealed class PressureTests(ITestOutputHelper output)
@@ -129,6 +130,18 @@ public sealed class PressureTests(ITestOutputHelper output)
         return RunAsync(_one, StoreOf(fill: 0.5), role, grants, reads);
     }
 
+    [Fact]
+    public Task Children_of_a_node_with_a_long_ACL_end_neither_a_member_nor_its_restart() =>
+        RunAsync(new TreeAmplifier(TreeAmplifier.Change.Children, share: 1, depth: 300));
+
+    [Fact]
+    public Task A_session_with_nodes_under_many_long_ACLs_ends_in_bounded_memory() =>
+        RunAsync(new TreeAmplifier(TreeAmplifier.Change.SessionEnd, share: 1, depth: 30));
+
+    [Fact]
+    public Task Users_that_share_a_large_role_end_neither_a_member_nor_its_restart() =>
+        RunAsync(new AuthAmplifier(users: 3000, ranges: 1000, hasOwnRoles: true));
+
     private static StorePlan StoreOf(double fill)
     {
         const int BytesPerKey = 152;
@@ -153,6 +166,8 @@ public sealed class PressureTests(ITestOutputHelper output)
         new(crowd, new EtcdShape.Calls(EtcdMethods.Find(method), new Source<IMessage>("", next), Count: 1, EtcdShape.Transport.Grpc));
 
     private Task RunAsync(Machine machine, StorePlan store, params Shape[] shapes) => RunAsync(new PressurePlan(Seed: 0, machine, store, shapes));
+
+    private Task RunAsync(Amplifier amplifier) => RunAsync(new PressurePlan(Seed: 0, _one, StoreOf(fill: 0.02), Shapes: []) { Amplifier = amplifier });
 
     private async Task RunAsync(PressurePlan plan)
     {

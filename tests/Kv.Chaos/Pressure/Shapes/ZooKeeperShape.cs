@@ -29,6 +29,16 @@ internal sealed class ZooKeeperShape(Crowd crowd, Source<Request> source, int da
         return new ZooKeeperShape(Crowd.Draw(random, source.Next(Call.Sample()).Frame(xid: 1).Length), source, bytes);
     }
 
+    /// <summary>Reads the next message.</summary>
+    public static async Task<Wire> ReceiveAsync(Stream stream, CancellationToken end)
+    {
+        var length = new byte[sizeof(int)];
+        await stream.ReadExactlyAsync(length, end);
+        var message = new byte[BinaryPrimitives.ReadInt32BigEndian(length)];
+        await stream.ReadExactlyAsync(message, end);
+        return new Wire(message);
+    }
+
     protected override Task RunClientAsync(Load load, PressureMember member, int client) => RepeatAsync(load, async () =>
     {
         await using var stream = await load.Cluster.ConnectAsync(client, member.ZooKeeperPort, isHttp2: false, load.End);
@@ -50,15 +60,6 @@ internal sealed class ZooKeeperShape(Crowd crowd, Source<Request> source, int da
         Request[] operations = [.. Enumerable.Range(0, count).Select(_ => single.Next(call))];
         return isWrite ? Request.Multi(operations) : Request.MultiRead(operations);
     });
-
-    private static async Task<Wire> ReceiveAsync(Stream stream, CancellationToken end)
-    {
-        var length = new byte[sizeof(int)];
-        await stream.ReadExactlyAsync(length, end);
-        var message = new byte[BinaryPrimitives.ReadInt32BigEndian(length)];
-        await stream.ReadExactlyAsync(message, end);
-        return new Wire(message);
-    }
 
     private async Task<string> CallAsync(Stream stream, Load load)
     {

@@ -21,6 +21,28 @@ internal sealed class StoreChecks(PressureCluster cluster, Evidence evidence, Ca
         await Task.WhenAll(cluster.Members.Select(member => ListAsync(member, Witness.Prefix)));
     }
 
+    /// <summary>Compacts the history and clears the alarms, so that the store takes writes again if the load has filled it.</summary>
+    public async Task FreeSpaceAsync()
+    {
+        var member = cluster.Members[0];
+        var newest = await CallAsync(member, (kv, options) => kv.DeleteRangeAsync(new DeleteRangeRequest { Key = Keys.Prefix.ToBytes() }, options));
+        var maintenance = new Maintenance.MaintenanceClient(cluster.ChannelTo(member));
+        try
+        {
+            await CallAsync(member, (kv, options) => kv.CompactAsync(new CompactionRequest { Revision = newest.Header.Revision, Physical = true }, options));
+        }
+        catch (RpcException compacted) when (compacted.StatusCode == StatusCode.OutOfRange)
+        {
+            return;                                            // the load has compacted, and left nothing to delete
+        }
+
+        foreach (var alarm in (await maintenance.AlarmAsync(new AlarmRequest(), cancellationToken: cancellation)).Alarms)
+        {
+            var clear = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, Alarm = alarm.Alarm, MemberID = alarm.MemberID };
+            await maintenance.AlarmAsync(clear, cancellationToken: cancellation);
+        }
+    }
+
     public async Task CheckWitnessAsync(Witness witness)
     {
         foreach (var member in cluster.Members)
