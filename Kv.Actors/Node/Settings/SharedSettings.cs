@@ -26,6 +26,9 @@ internal static class SharedSettings
         ["kv.consul.separate-machines"] = Text(settings.Consul.SeparatesMachines),
     };
 
+    /// <summary>Whether a reported value stands for a flag that is not set, and would mean something else on a command line.</summary>
+    public static bool IsUnset(string name, string value) => name == "--auto-compaction-retention" && value == Text(TimeSpan.Zero);
+
     private static string Text(HistoryRetention retention) => retention switch
     {
         { Kind: RetentionKind.Auto } => "auto",

@@ -1,3 +1,5 @@
+using Kv.Actors.Settings;
+
 namespace Kv.Gateway.Diagnosis.Findings;
 
 /// <summary>Finds members whose settings or releases differ, or whose memory limit has changed.</summary>
@@ -28,7 +30,8 @@ internal static class SettingRules
             var usual = values.CountBy(static text => text).MaxBy(static counted => counted.Value).Key;
             if (value != usual)
             {
-                differences.Add($"{name}={usual} ({member.Name}: {value})");
+                var ofOthers = SharedSettings.IsUnset(name, usual) ? $"no {name}" : $"{name}={usual}";
+                differences.Add($"{ofOthers} ({member.Name}: {(SharedSettings.IsUnset(name, value) ? "not set" : value)})");
             }
         }
 

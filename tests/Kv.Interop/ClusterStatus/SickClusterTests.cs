@@ -113,7 +113,8 @@ public sealed partial class SickClusterTests
 
         var advice = await shell.FindingAsync("settings-differ");
         sick.UseFlags([.. Flag.Matches(advice).Select(static flag => flag.Value)]);
-        Assert.Equal(4, Flag.Count(advice));
+        Assert.Equal(3, Flag.Count(advice));
+        Assert.Contains("no --auto-compaction-retention (c: 3600s)", advice, StringComparison.Ordinal);
         await sick.TerminateAsync();
         await sick.LaunchAsync();
         await shell.GoneAsync("member-down");
