@@ -140,7 +140,8 @@ internal sealed class InvariantChecker
             throw new ViolationException(e.Message, e);
         }
 
-        if (process.Node is { } node)
+        // The store writes computed values in its own turn. If the machine crashes there, no client sees the state, and its files cannot be read.
+        if (process.Node is { } node && !machine.Disk.HasCrashed)
         {
             LookAt(machine, process, node.PublishedState.Current);
         }
