@@ -85,7 +85,7 @@ public sealed class EtcdctlTests : IAsyncLifetime
     {
         var id = (await Ctl("lease", "grant", "2")).Split(' ')[1];
         await Ctl("put", "--lease", id, "soon-gone", "v");
-        using var watch = Command.Start("etcdctl", ["--endpoints", _server.Endpoint, "watch", "soon-gone"], Api3);
+        using var watch = Command.Start("etcdctl", ["--endpoints", _server.Endpoint, "watch", "soon-gone", "--rev=3"], Api3);   // it may begin late
         Assert.Equal("DELETE", await watch.StandardOutput.ReadLineAsync());
         watch.Kill();
         await watch.WaitForExitAsync();
