@@ -99,6 +99,7 @@ public sealed class ClientMemoryTests
         Assert.Equal((true, false), (large.IsEvicted, small.IsEvicted));
         large.Hold(-Held);
         Assert.Empty(_bounded.LargeHolders);
+        await Eventually.HoldsAsync(() => first.ConnectionClosed.IsCancellationRequested);
     }
 
     [Fact]
@@ -110,6 +111,7 @@ public sealed class ClientMemoryTests
         later.Hold(Held);
 
         Assert.Equal((false, true), (earlier.IsEvicted, later.IsEvicted));
+        await Eventually.HoldsAsync(() => second.ConnectionClosed.IsCancellationRequested);
     }
 
     [Theory]
@@ -130,6 +132,7 @@ public sealed class ClientMemoryTests
         }
 
         Assert.Equal(!readsFast, large.IsEvicted);
+        await Eventually.HoldsAsync(() => connection.ConnectionClosed.IsCancellationRequested != readsFast);
     }
 
     private bool HasStalledAfter(int seconds)
